@@ -34,7 +34,7 @@ class Settings(BaseModel):
     )
     actions_per_s: float = Field(10.0, gt=0, le=1000, description="Actions per second of each visitor.")
     actions_burst: int = Field(40, ge=1, le=1000, description="Actions of one visitor in one burst.")
-    record: Duration = Field(30.0, gt=0, le=300, description="How much of the lab's past can be exported.")
+    record: Duration = Field(300.0, gt=0, le=300, description="How much of the lab's past can be exported.")
     recordings_kept: int = Field(
         50, ge=1, le=10_000, description="Exported recordings that are always kept; older ones go once all take 1 GB."
     )

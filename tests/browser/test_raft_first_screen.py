@@ -72,8 +72,12 @@ class TestVisitorWhoMayBreak:
 
         page.get_by_role("button", name="Partition").click()
         expect(caption).to_have_text(re.compile(r"^The network is split .* n\d leads term \d+ with a majority\.$"))
-        page.get_by_role("button", name="Write", exact=True).click()
+        page.get_by_role("button", name="Write to the majority").click()
         expect(page.locator("#logs")).to_contain_text("x=1")
+        page.get_by_role("button", name="Write to the minority").click()
+        expect(page.locator("[data-sentence]")).to_contain_text("The write x=2 did not commit.")
+        for part in ("raft-ring", "#caption", "#deck", "[data-outcome]"):
+            expect(page.locator(part)).to_be_in_viewport(ratio=1)
         page.get_by_role("button", name="Heal all").click()
         expect(caption).to_have_text(WHOLE)
 
@@ -81,6 +85,9 @@ class TestVisitorWhoMayBreak:
         for part in ("raft-ring", "#caption", "#deck", "[data-outcome]", "#logs"):
             expect(page.locator(part)).to_be_in_viewport(ratio=1)
         assert Axe().violations(page) == []
+        page.get_by_role("button", name="Watch my run again").click()
+        expect(page.locator("#recorded")).to_contain_text("has not committed")
+        expect(page.locator("#replay-play")).to_have_text("Pause")
 
     def test_the_verdict_waits_for_the_replay(self, open_page: Open) -> None:
         check_that_the_ring_agrees_with_the_verdict(visit(open_page).locator(".lab"))

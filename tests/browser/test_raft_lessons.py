@@ -57,7 +57,7 @@ def test_figure_8_stops_after_each_chapter_and_shows_the_overwritten_entry(open_
     page = open_page("/raft-lab").page
     expect(page.locator("#phase")).to_have_text("Live.")
     page.get_by_role("tab", name="Scenarios").click()
-    page.get_by_role("button", name="(a) to (d) without the rule").click()
+    page.get_by_role("button", name="A committed entry is lost").click()
     expect(page.locator("#phase")).to_have_text("A recording.")
     following = page.locator("#replay-next")
     for begins in ("(a)", "(b)", "(c)", "term 2 is on", "(d)", "n5 overwrites"):
@@ -77,8 +77,8 @@ def test_figure_8_stops_after_each_chapter_and_shows_the_overwritten_entry(open_
     expect(page.locator("#verdict")).to_have_attribute("verdict", "broke")
     page.locator("#replay-back").click()
     expect(page.locator("#step")).to_contain_text(re.compile(r"Step \d+ of \d+"))
-    page.get_by_role("button", name="(e) instead of (d)").click()
-    expect(page.get_by_role("heading", level=1)).to_have_text("Figure 8: (e) instead of (d)")
+    page.get_by_role("button", name="The entry survives").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Figure 8: The entry survives")
 
 
 def test_link_to_figure_7_keeps_its_step_and_a_branch_says_how_it_ends(open_page: Open) -> None:

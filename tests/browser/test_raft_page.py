@@ -301,7 +301,7 @@ def test_a_key_is_read_by_lease_once_the_nodes_run_with_it(open_page: Open) -> N
 
 def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(open_page: Open) -> None:
     page = live(open_page, reduced_motion="no-preference")
-    page.get_by_role("button", name="Export the last 30 s").click()
+    page.get_by_role("button", name="Export my run").click()
     expect(page.locator("#exported")).to_contain_text("The replay came to the same hash", timeout=LONG_MS)
     with page.expect_download() as download:
         page.get_by_role("link", name="Download the recording").click()

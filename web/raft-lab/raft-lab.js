@@ -149,7 +149,7 @@ async function replay(id) {
     if (step >= 0) await player.goTo(step).catch(showProblem);
     begin();
     if (query.has("play")) {
-      one("#replay-speed", HTMLSelectElement).value = "0.25";
+      one("#replay-speed", HTMLSelectElement).value = query.get("play") === "1" ? "1" : "0.25";
       one("#replay-play", HTMLButtonElement).click();
     }
   } catch (error) {

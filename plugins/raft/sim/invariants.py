@@ -69,7 +69,8 @@ class DurableVote(Protocol):
 class _Window(OrderedDict[Key, Value]):
     """A dictionary whose `setdefault` drops the oldest item beyond `size` items."""
 
-    def __init__(self, size: int) -> None:
+    def __init__(self, size: int = 0) -> None:
+        """`deepcopy` passes no size, and sets it afterwards."""
         super().__init__()
         self._size = size
 

@@ -80,6 +80,7 @@ export class Lab {
   /** Draws what changed. */
   show() {
     this.#controls?.show();
+    this.#deck.show();
     const { heals_at, viewers, acknowledged, lost } = this.#model.document.cluster;
     const rest_s = heals_at === null || heals_at === undefined ? null : Math.max(0, Math.round((heals_at - this.#model.document.t) / 1000));
     write(one("#viewers", HTMLElement), `${counted(viewers, "page")} ${viewers === 1 ? "watches" : "watch"}.`);

@@ -1,11 +1,11 @@
-// The evidence: the last seconds as a file that replays bit for bit, and the recordings that were kept.
+// The evidence: the caller's run as a file that replays bit for bit, and the recordings that were kept.
 
 import { html, one, whileDisabled } from "/assets/dom.js";
 import { problemFrom, reach, requestJson } from "/assets/fetch.js";
 import { ago, count } from "/assets/format.js";
 import { API, tellFailure } from "../lab.js";
+import { recordOwnRun } from "./runs.js";
 
-const SECONDS = 30;
 const RECORDINGS_SHOWN = 5;
 
 export function offerExport() {
@@ -40,12 +40,12 @@ async function exportIt() {
   const place = one("#exported", HTMLElement);
   place.textContent = "Saving and replaying the recording …";
   try {
-    const { data } = await requestJson(`${API}/recordings`, { method: "POST", body: { seconds: SECONDS }, timeout_ms: 60_000 });
+    const data = await recordOwnRun();
     const replayed = data.verified ? "The replay came to the same hash, live = replay:" : `The replay came to another hash, ${data.replayed_hash}, than`;
     place.replaceChildren(
       html("a", { href: data.url, class: "button" }, "Watch it"),
       html("a", { href: data.file_url, download: true, class: "button" }, "Download the recording"),
-      html("span", {}, `${count(data.steps)} steps, ${count(data.bytes)} bytes. ${replayed} `, html("code", {}, data.hash), "."),
+      html("span", {}, `The last ${count(Math.round(data.seconds))} s: ${count(data.steps)} steps, ${count(data.bytes)} bytes. ${replayed} `, html("code", {}, data.hash), "."),
     );
     void showRecordings();
   } catch (error) {

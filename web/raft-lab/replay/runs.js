@@ -11,6 +11,11 @@ export async function record(run) {
   return (await requestJson(`${API}/runs`, { method: "POST", body: run, timeout_ms: TIMEOUT_MS })).data;
 }
 
+/** The live lab since before this caller's first action. @returns {Promise<any>} its recording */
+export async function recordOwnRun() {
+  return (await requestJson(`${API}/recordings`, { method: "POST", body: {}, timeout_ms: TIMEOUT_MS })).data;
+}
+
 /** @param {string | null} link of the run that is shown. It comes from the address, so it is checked. */
 export function showRunLink(link) {
   const isLink = link !== null && /^[\w.-]+$/.test(link);

@@ -2,13 +2,13 @@
 
 import "/assets/components/verdict-mark.js";
 import { one, whileDisabled, write } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
+import { Problem, requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
 import { newSeed } from "/assets/random.js";
 import { may } from "../live/access.js";
 import { API, act, tellFailure } from "../lab.js";
-import { watchRun } from "../replay/runs.js";
-import { splitOff } from "./situation.js";
+import { recordOwnRun, watchRun } from "../replay/runs.js";
+import { minorityOf, splitOff } from "./situation.js";
 import { sentence } from "../words.js";
 
 /**
@@ -17,6 +17,8 @@ import { sentence } from "../words.js";
  */
 
 const PROOF_TIMEOUT_MS = 60_000;
+/** The types of the problems with which a node without a majority answers a write. */
+const NOT_COMMITTED = ["unknown", "no-leader", "not-leader", "stepped-down"];
 
 export class Deck {
   #model;
@@ -43,6 +45,11 @@ export class Deck {
       isNote: true,
     }));
     this.#offer("#quick-write", "Waiting for a majority to store the write …", () => this.#write());
+    this.#offer("#minority-write", "Waiting for the minority …", () => this.#writeToMinority());
+    this.#offer("#watch-own-run", "Preparing the replay …", async () => {
+      location.assign(`${(await recordOwnRun()).url}&play=1`);
+      return { text: "Loading …" };
+    });
     for (const button of ["#first-lesson", "#quick-lesson"]) {
       this.#offer(button, "Preparing the lesson …", async () => ({ text: await watchRun({ lesson: "first" }) }));
     }
@@ -50,6 +57,13 @@ export class Deck {
     this.#offer("#quick-run", "Simulating …", async () => ({
       text: await watchRun({ link: `v2s${newSeed()}` }, true),
     }));
+  }
+
+  /** Offers a write to each side of a partition. */
+  show() {
+    const isSplit = may("propose") && minorityOf(this.#model).length > 0;
+    one("#minority-write", HTMLElement).hidden = !isSplit;
+    write(one("#quick-write", HTMLElement), isSplit ? "Write to the majority" : "Write");
   }
 
   /** @param {number} node is killed, or restarted if it does not run */
@@ -80,6 +94,8 @@ export class Deck {
     this.#tell({ text: meanwhile, verdict: "running" });
     try {
       const result = await work();
+      // The proof of a visitor who may break nothing has run on other nodes.
+      one("#own-run", HTMLElement).hidden = !may("kill");
       if (press === this.#presses) void this.#tellWhenShown(result, press);
     } catch (error) {
       if (press !== this.#presses) return;
@@ -133,6 +149,24 @@ export class Deck {
     const value = String(this.#written);
     const { index, ms } = await act({ action: "propose", key: "x", value });
     return { text: `A majority stored x=${value} as entry ${index} in ${span(ms)}.` };
+  }
+
+  async #writeToMinority() {
+    const [node] = minorityOf(this.#model);
+    if (node === undefined) return this.#write();
+    this.#written += 1;
+    const value = String(this.#written);
+    try {
+      const { index } = await act({ action: "propose", key: "x", value, node });
+      return { text: `The partition ended meanwhile, so a majority stored x=${value} as entry ${index}.` };
+    } catch (error) {
+      if (!(error instanceof Problem) || !NOT_COMMITTED.includes(error.type)) throw error;
+      const why =
+        error.type === "unknown"
+          ? "took it as leader, but reaches no majority"
+          : "has no leader on its side, and refused it";
+      return { text: `The write x=${value} did not commit. n${node} ${why}.` };
+    }
   }
 }
 

@@ -26,6 +26,22 @@ export function splitOff(ids, leader) {
   return [leaderFirst.slice(0, few), leaderFirst.slice(few)].map((side) => side.sort((a, b) => a - b));
 }
 
+/**
+ * The running nodes on the small side of a partition, with a node that still acts as leader first.
+ * @param {Cluster} cluster
+ * @returns {number[]} none unless the other side has a majority of the nodes
+ */
+export function minorityOf({ nodes, links, ids }) {
+  const sides = sidesOf(ids, links);
+  const larger = sides.pop() ?? [];
+  if (2 * larger.length <= ids.length) return [];
+  const leads = (/** @type {number} */ id) => Number(nodes.get(id)?.role === "leader");
+  return sides
+    .flat()
+    .filter((id) => nodes.get(id)?.state === "up")
+    .sort((a, b) => leads(b) - leads(a));
+}
+
 /** @param {Cluster} cluster */
 function nodeFaults({ nodes, ids }) {
   const stopped = ["down", "paused", "damaged"].flatMap((state) => {

@@ -3,7 +3,8 @@
 import hashlib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, NamedTuple
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
 
 from pydantic_core import PydanticSerializationError, to_json
 
@@ -17,6 +18,9 @@ from plugins.raft.lab.recording.recording import Recording, decode_recording, en
 from plugins.raft.lab.recording.replay_documents import replay_document, state_at
 from plugins.raft.lab.recording.serialization import NotFrozen
 
+_decoded: Final = lru_cache(maxsize=1)(decode_recording)
+"""A page that steps through a recording sends the same file again and again."""
+
 
 class Made(NamedTuple):
     """A new recording: its id, its file, and the JSON answer for the caller."""
@@ -29,7 +33,7 @@ class Made(NamedTuple):
 def show(view: Callable[..., Any], file: bytes, *arguments: Any) -> bytes:
     """The JSON of `view(recording, *arguments)`. Raises HttpProblem 422."""
     with _refusing():
-        return to_json(view(decode_recording(file), *arguments), inf_nan_mode="null")
+        return to_json(view(_decoded(file), *arguments), inf_nan_mode="null")
 
 
 def replay(recording: Recording, name: str | None) -> dict[str, Any]:

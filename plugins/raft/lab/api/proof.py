@@ -14,7 +14,8 @@ def proof_of(failover: Mapping[str, Any]) -> Proof:
 
 def _sentences(failover: Mapping[str, Any]) -> Iterator[str]:
     """No sentence begins with a number, which would read as the decimals of the number before it."""
-    old, new = failover["old_leader"], failover["new_leader"]
+    old = failover["old_leader"]
+    new = failover["new_leader"]
     if new:
         yield f"In term {failover['term']}, n{new} took over from n{old} in {failover['failover_ms']:,.0f} ms."
     else:

@@ -20,13 +20,12 @@ from host.api import (
 )
 from plugins.raft.lab.api import jobs
 from plugins.raft.lab.recording.archive import FILE_BYTES_MAX, Archive
-from plugins.raft.lab.visitors.archive import VisitorArchive
+from plugins.raft.lab.visitors.archive import OWN_BYTES_MAX, VisitorArchive
 from plugins.raft.lab.visitors.limits import PLACES, Shares
 
-VISITORS_LIMITS: Final = JobLimits(processor_s=4, memory_bytes=768 * 1024 * 1024)
-"""For one request. The page's largest requests take about a second."""
-VISITORS_FILE_BYTES_MAX: Final = 2 * 1024 * 1024
-VISITORS_ANSWER_BYTES_MAX: Final = 8 * 1024 * 1024
+VISITORS_LIMITS: Final = JobLimits(processor_s=15, memory_bytes=768 * 1024 * 1024)
+"""For one request. The replay of a full ring takes about half of that time."""
+VISITORS_ANSWER_BYTES_MAX: Final = 16 * 1024 * 1024
 SHARE_MS: Final = RateLimit(per_s=200, burst=60_000)
 """A visitor's computing time: a minute at once, for the longest search, and then a fifth of the time."""
 REPLAYS_OF_A_CLIENT: Final = RateLimit(per_s=1, burst=200)
@@ -76,7 +75,7 @@ class RecordingService:
         """Make a recording with `jobs.make` or `jobs.branch`, and keep it. Lessons belong to the site."""
         owner = None if is_lesson else self.shares.visitor(scope)
         name, file, answer = await self.compute(scope, job, owner is None, *arguments)
-        self._check_size(scope, file, VISITORS_FILE_BYTES_MAX, "a recording")
+        self._check_size(scope, file, OWN_BYTES_MAX, "a recording")
         self._check_size(scope, answer, VISITORS_ANSWER_BYTES_MAX, "an answer")
         if owner is None:
             await self._on_disk(self._archive.store, name, file)
@@ -89,11 +88,11 @@ class RecordingService:
         if self.shares.is_admin(request.scope):
             return await request.body(FILE_BYTES_MAX)
         try:
-            return await request.body(VISITORS_FILE_BYTES_MAX)
+            return await request.body(OWN_BYTES_MAX)
         except HttpProblem as problem:
             if problem.status != 413:
                 raise
-            raise _needs_token(f"{VISITORS_FILE_BYTES_MAX >> 20} MiB for a recording") from None
+            raise _needs_token(f"{OWN_BYTES_MAX >> 20} MiB for a recording") from None
 
     async def file(self, request: Request) -> bytes:
         """The file of the recording in a request's path. Raises HttpProblem 404, 429."""

@@ -45,8 +45,9 @@ STEPS_MAX: Final = 500
 """Steps in one answer."""
 RUN_MS_MAX: Final = 20_000
 """Longer runs compute for seconds."""
-VISITORS_STEPS_MAX: Final = 12_000
-"""Half a minute of a quiet lab has 6,000 steps. Of a busy lab a visitor gets less time, and can still replay it."""
+RECORDED_S_MIN: Final = 30
+LEAD_IN_S: Final = 2
+"""The recording of a caller's run begins at least so long before the first action."""
 BRANCH_COST: Final = 5
 """Actions that a branch counts as: it computes for a good part of a second."""
 
@@ -56,7 +57,12 @@ class RecordRequest(BaseModel):
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    seconds: float = Field(30, gt=0, le=300)
+    seconds: float | None = Field(
+        None,
+        gt=0,
+        le=300,
+        description="By default, all since before your first action that the lab remembers, and at least 30 seconds.",
+    )
 
 
 class RunRequest(BaseModel):
@@ -153,6 +159,12 @@ class LabRoutes:
         self.shares.take(request.scope)
         self._operator.touch()
 
+    def _actor(self, request: Request) -> str:
+        return self.shares.visitor(request.scope) or "administrator"
+
+    def _note_actor(self, request: Request) -> None:
+        self._cluster.recorder.note_actor(self._cluster.now_us(), self._actor(request))
+
     @Operation("GET", f"{API}/state", "The lab as it is now", responses={200: "The state document"})
     async def state(self, request: Request) -> Response:
         return json_response(self._cluster.document(), headers={"Cache-Control": "no-store"})
@@ -188,6 +200,7 @@ class LabRoutes:
             self._ctx.require_admin(scope)
         self.shares.take(scope)
         wish = (await request.json(actions.Wish, 16 * 1024)).root
+        self._note_actor(request)
         if wish.action in VISITORS_ACTIONS and (visitor := self.shares.visitor(scope)) is not None:
             return json_response(await self.visitors.act(scope, visitor, wish))
         self._ctx.require_admin(scope)
@@ -223,20 +236,23 @@ class LabRoutes:
     async def failover(self, request: Request) -> Response:
         self.shares.take(request.scope)
         query = request.query_as(_FailoverQuery)
+        self._note_actor(request)
         return json_response(proof_of(await self.visitors.prove(request.scope, query.seed)))
 
     @Operation(
         "POST",
         f"{API}/recordings",
-        "Keep the last seconds as a recording, replay it, and compare",
+        "Keep your run, or the last seconds, as a recording, replay it, and compare",
         request=RecordRequest,
         responses={201: "The recording", 422: "Invalid duration", 429: _BUSY},
     )
     async def record(self, request: Request) -> Response:
         self.shares.take(request.scope)
         wish = await request.json(RecordRequest)
-        steps_max = None if self.shares.is_admin(request.scope) else VISITORS_STEPS_MAX
-        recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds, steps_max)
+        recorder = self._cluster.recorder
+        now_us = self._cluster.now_us()
+        run_s = recorder.seconds_of_run(now_us, self._actor(request)) + LEAD_IN_S
+        recording = recorder.export(now_us, wish.seconds or max(RECORDED_S_MIN, run_s))
         return await self.recording_service.keep(request.scope, jobs.make, recording)
 
     @Operation("GET", f"{API}/recordings", "The recordings, the newest first", responses={200: "Recordings"})
@@ -377,7 +393,8 @@ class LabRoutes:
 
     async def page_for(self, request: Request) -> dict[str, Any]:
         """The page's content with the caller's permissions, so that the right buttons are there from the start."""
-        return await self.page(request.params) | {"permissions": permissions_of(self._ctx, request).model_dump()}
+        permissions = permissions_of(self._ctx, request).model_dump()
+        return await self.page(request.params) | {"permissions": permissions, "record_s": self._cluster.settings.record}
 
 
 OPERATIONS: Final = operations_of(LabRoutes, without=[FAILOVER, REPLAYS])

@@ -5,6 +5,7 @@ an older entry, and such a node gets a snapshot.
 """
 
 from collections import defaultdict
+from collections.abc import ValuesView
 from typing import Any, Final
 
 from plugins.raft.lab.checks.spec_actions import Explainer
@@ -56,7 +57,8 @@ class Watch:
         self.explainer = Explainer()
         self._lives: defaultdict[int, _Life] = defaultdict(_Life)
         self._broken: list[tuple[str, str]] = []
-        self._invariants = Invariants(self._lives, self._lives.values(), window=WINDOW, report=self._report)
+        # Unlike `dict.values`, this view can be copied.
+        self._invariants = Invariants(self._lives, ValuesView(self._lives), window=WINDOW, report=self._report)
         self.checked = self._invariants.checked
 
     @property

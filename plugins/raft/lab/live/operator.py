@@ -328,7 +328,15 @@ class Operator:
         if is_new and sum(not key.startswith(VISITORS_PREFIX.encode()) for key in values) >= KEYS_MAX:
             raise HttpProblem(409, f"the lab's store has {KEYS_MAX} keys: use one of them")
         operation = Operation("put", action.key.encode(), action.value.encode())
-        answer = await self._store.write(operation, None, node)
+        where = "" if node is None else f" at n{node}"
+        try:
+            answer = await self._store.write(operation, None, node)
+        except HttpProblem as problem:
+            if problem.status == 503:
+                self.cluster.say(LabEvent("write", node or 0, 0, f"a client's write{where} has not committed"))
+            raise
+        line = f"a client's write{where} is committed as entry {answer.index}"
+        self.cluster.say(LabEvent("write", answer.node, 0, line))
         text = f"{action.key} = {action.value} is committed at entry {answer.index}"
         return _done(text, index=answer.index, term=answer.term, ms=answer.ms, result="ok")
 

@@ -1,4 +1,4 @@
-"""Keeps the last 30 seconds of the live cluster's inputs in a ring buffer, and defines the file format.
+"""Keeps the last minutes of the live cluster's inputs in a ring buffer, and defines the file format.
 
 A step is one input of a node with the reading of its clock, or the start or stop of a node. A SHA-256 hash chain covers
 all steps and their effects:
@@ -28,8 +28,8 @@ from quartet_raft.core.sessions import Sessions
 MAGIC: Final = b"QRAFTREC1\n"
 SEGMENT_US: Final = 5_000_000
 SEGMENT_STEPS: Final = 5000
-STEPS_MAX: Final = 60_000
-"""Steps in the ring: under a flood it covers less time, never more memory."""
+STEPS_MAX: Final = 120_000
+"""Steps in the ring. Five minutes of a quiet lab have 60,000. Under a flood it covers less time, never more memory."""
 BYTES_MAX: Final = 64 * 1024 * 1024
 """The maximum decompressed size of a file."""
 
@@ -69,6 +69,8 @@ class Segment:
     nodes: dict[int, RecordedNode]
     scene: dict[str, Any]
     steps: list[Step] = field(default_factory=list)
+    actors: dict[str, int] = field(default_factory=dict)
+    """When each caller first acted in this segment of the live lab. It is in no file."""
 
 
 @dataclass(slots=True)
@@ -168,19 +170,23 @@ class Recorder:
         """Record an input."""
         self.add(Step(INPUT, at_us, node, clock_us, encode(event), takes), effects)
 
-    def export(self, at_us: int, seconds: float, steps_max: int | None = None) -> Recording:
-        """Export the last `seconds` seconds, extended back to the start of a segment.
+    def note_actor(self, at_us: int, actor: str) -> None:
+        """Note that a caller is about to act on the lab."""
+        self._segments[-1].actors.setdefault(actor, at_us)
 
-        With `steps_max`, the oldest segments are left out until the rest fits, or only one is left.
-        """
+    def seconds_of_run(self, at_us: int, actor: str) -> float:
+        """How long ago the caller's first action in the ring was; 0 without one."""
+        times_us = (segment.actors[actor] for segment in self._segments if actor in segment.actors)
+        return (at_us - next(times_us, at_us)) / 1_000_000
+
+    def export(self, at_us: int, seconds: float) -> Recording:
+        """Export the last `seconds` seconds, extended back to the start of a segment."""
         start_us = at_us - int(seconds * 1_000_000)
         first = 0
         for place, segment in enumerate(self._segments):
             if segment.start_us <= start_us:
                 first = place
         chosen = [self._segments[place] for place in range(first, len(self._segments))]
-        while steps_max is not None and len(chosen) > 1 and sum(len(one.steps) for one in chosen) > steps_max:
-            del chosen[0]
         steps = [step for segment in chosen for step in segment.steps]
         begin = chosen[0]
         return Recording(Segment(begin.start_us, begin.hash, begin.nodes, begin.scene, steps), self.hash, at_us)

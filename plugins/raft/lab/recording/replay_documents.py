@@ -2,9 +2,10 @@
 
 import json
 from collections.abc import Callable, Mapping
+from copy import deepcopy
 from functools import wraps
 from itertools import islice
-from typing import Any, Concatenate, Final, ParamSpec, TypeVar
+from typing import Any, Concatenate, Final, ParamSpec, Self, TypeVar
 
 from plugins.raft.lab.checks.watch import Watch
 from plugins.raft.lab.recording.recording import BOOT, INPUT, MARK, STOP, Recording
@@ -17,6 +18,7 @@ from quartet_raft.core.effects import Role
 from quartet_raft.core.sessions import Sessions
 
 FRAME_US: Final = 40_000
+CHECKPOINT_STEPS: Final = 4000
 
 Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
@@ -67,6 +69,11 @@ class ReplayScene:
             self._cluster = dict(scene["cluster"])
         except (KeyError, TypeError, ValueError, AttributeError) as error:
             raise NotFrozen(f"the recording's scene makes no sense: {error}") from None
+
+    def copy(self) -> Self:
+        """A scene that plays on by itself, and shares the recording."""
+        recording = self.replay.recording
+        return deepcopy(self, {id(recording): recording})
 
     def step(self) -> Played | None:
         """Play one step; None at the end. Raises NotFrozen."""
@@ -206,6 +213,10 @@ class ReplayScene:
         return None
 
 
+_checkpoints: Final[list[ReplayScene]] = []
+"""Scenes of the latest recording, one per `CHECKPOINT_STEPS`, so that a late step need not play all before it."""
+
+
 @of_any_file
 def replay_document(recording: Recording) -> dict[str, Any]:
     """The whole replay in frames, and whether it came to the same. Takes some 50 µs a step. Raises NotFrozen."""
@@ -270,9 +281,13 @@ def block_of(recording: Recording, first: int, count: int) -> dict[str, Any]:
 
 
 def _scene_after(recording: Recording, steps: int) -> ReplayScene:
-    scene = ReplayScene(recording)
-    for _ in range(min(steps, len(recording.steps))):
-        scene.step()
+    if not _checkpoints or _checkpoints[0].replay.recording is not recording:
+        _checkpoints[:] = [ReplayScene(recording)]
+    nearest = min(steps // CHECKPOINT_STEPS, len(_checkpoints) - 1)
+    scene = _checkpoints[nearest].copy()
+    while scene.replay.done < steps and scene.step():
+        if scene.replay.done == len(_checkpoints) * CHECKPOINT_STEPS:
+            _checkpoints.append(scene.copy())
     return scene
 
 

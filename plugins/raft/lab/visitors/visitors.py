@@ -68,6 +68,7 @@ class Visitors:
         else:
             self._limiter.take(scope, thing=is_repair)
         async with self._turn(scope):
+            self.faults.note_action(visitor)
             if not is_repair:
                 await self._make_way(visitor, action)
             if isinstance(action, actions.Propose | actions.Read):

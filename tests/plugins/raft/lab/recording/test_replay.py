@@ -3,6 +3,7 @@
 import random
 import re
 import zlib
+from copy import copy
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,7 @@ import pytest
 import trio
 
 from plugins.raft.lab import actions
-from plugins.raft.lab.recording import serialization
+from plugins.raft.lab.recording import replay_documents, serialization
 from plugins.raft.lab.recording.archive import Archive
 from plugins.raft.lab.recording.recording import INPUT, MARK, Recorder, Recording, decode_recording, encode_recording
 from plugins.raft.lab.recording.replay import Replay
@@ -83,6 +84,16 @@ async def test_replay_is_shown_in_frames_steps_and_states(tmp_path: Path, clock:
     assert first["kv"] == {}
     assert last["kv"] == {"k": "last"}
     assert last["cluster"]["term"] > 1
+
+
+async def test_step_from_a_checkpoint_equals_the_step_played_from_the_start(tmp_path, clock, monkeypatch):
+    recording = await recorded(tmp_path)
+    count = len(recording.steps)
+    places = (count, count // 2, 0, 50, count // 2 + 1, count - 3)
+    monkeypatch.setattr(replay_documents, "CHECKPOINT_STEPS", count + 1)
+    plain = [replay_documents.block_of(copy(recording), place, 20) for place in places]
+    monkeypatch.setattr(replay_documents, "CHECKPOINT_STEPS", 50)
+    assert [replay_documents.block_of(recording, place, 20) for place in places] == plain
 
 
 async def test_last_frame_reaches_the_last_step_even_if_that_step_shows_nothing(tmp_path, clock):

@@ -4,6 +4,7 @@ import itertools
 import os
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import httpx
@@ -11,7 +12,9 @@ import pytest
 import trio
 
 from host.api import ChildProcess, HttpProblem, JobLimits, OverLimit
-from plugins.raft.lab.api import recording_service
+from plugins.raft.lab import actions
+from plugins.raft.lab.api import recording_service, routes
+from plugins.raft.lab.recording import recording
 from plugins.raft.lab.recording.lessons import figure_8
 from plugins.raft.lab.recording.recording import MARK, Recorder, Step, encode_recording
 from plugins.raft.lab.visitors import archive as visitor_archive
@@ -19,6 +22,7 @@ from plugins.raft.lab.visitors import faults as visitor_faults
 from plugins.raft.lab.visitors import keys as visitor_keys
 from plugins.raft.lab.visitors.archive import VisitorArchive
 from tests.plugins.raft.lab.api.kit import API
+from tests.plugins.raft.lab.helpers import running_lab
 from tests.plugins.raft.lab.visitors.kit import BINARY, public_lab
 
 
@@ -205,7 +209,7 @@ async def test_press_beyond_a_limit_needs_the_token(tmp_path: Path, monkeypatch:
     monkeypatch.setattr(recording_service, "VISITORS_LIMITS", JobLimits(processor_s=0.02))
     file = with_marks(3000)
     async with public_lab(tmp_path) as (admin, visitor, _):
-        for content, limit in ((file, "0.02 s of processor time"), (bytes(2 * 1024 * 1024 + 1), "2 MiB")):
+        for content, limit in ((file, "0.02 s of processor time"), (bytes(4 * 1024 * 1024 + 1), "4 MiB")):
             refused = await visitor.post("/replays", content=content, headers=BINARY)
             assert refused.status_code == 403
             assert limit in refused.json()["detail"]
@@ -227,12 +231,51 @@ async def test_worker_ends_what_never_returns_and_leaves_no_process() -> None:
         os.kill(pid, 0)
 
 
-def test_export_of_a_busy_lab_keeps_the_newest_steps_that_fit() -> None:
-    recorder = Recorder(30)
-    for at_us in range(3):
-        recorder.begin(at_us, {}, {})
-        recorder.add(Step(MARK, at_us, 0, 0, b"{}"), None)
-    assert [step.at_us for step in recorder.export(3, 30, steps_max=2).steps] == [1, 2]
+def test_run_begins_with_the_callers_first_action_that_the_ring_has() -> None:
+    recorder = Recorder(300)
+    for at_s in range(0, 400, 5):
+        recorder.begin(at_s * 10**6, {}, {})
+        if at_s in (10, 150, 200):
+            recorder.note_actor(at_s * 10**6, "ada")
+    assert recorder.seconds_of_run(400 * 10**6, "ada") == 250
+    assert recorder.seconds_of_run(400 * 10**6, "ben") == 0
+
+
+async def test_recording_has_the_visitors_first_fault_and_not_the_time_before(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(recording, "SEGMENT_US", 100_000)
+    monkeypatch.setattr(routes, "RECORDED_S_MIN", 0.2)
+    monkeypatch.setattr(routes, "LEAD_IN_S", 0.1)
+
+    async def told(http: httpx.AsyncClient) -> list[str]:
+        made = (await http.post("/recordings", json={})).json()
+        assert made["verified"]
+        frames = (await http.get(f"/recordings/{made['id']}")).json()["frames"]
+        return [event["text"] for frame in frames for event in frame.get("e", ())]
+
+    async with public_lab(tmp_path) as (_, visitor, second):
+        await soon(visitor, "kill", node=1)
+        await soon(visitor, "heal")
+        await soon(visitor, "partition", groups=[[1, 2], [3, 4, 5]])
+        assert (await act(visitor, "propose", key="x", value="1", node=1)).status_code == 503
+        await trio.sleep(1)
+        assert "n1 was killed" not in await told(second)
+        assert {"n1 was killed", "a client's write at n1 has not committed"} <= set(await told(visitor))
+
+
+async def test_fault_lasts_while_its_visitor_acts_up_to_a_limit(tmp_path: Path, monkeypatch) -> None:
+    now_s = 0.0
+    monkeypatch.setattr(visitor_faults, "trio", SimpleNamespace(current_time=lambda: now_s))
+    async with running_lab(tmp_path) as lab:
+        faults = visitor_faults.VisitorFaults(lab.operator)
+        await lab.operator.do(actions.Partition(action="partition", groups=[[1], [2, 3]]))
+        faults.note_split("ada", frozenset())
+        for now_s, visitor, heals_at_s in ((30, "ada", 75), (60, "ben", 75), (70, "ada", 115), (170, "ada", 180)):
+            faults.note_action(visitor)
+            await faults.heal_due()
+            assert faults.heals_at_s == heals_at_s, now_s
+        now_s = 180
+        await faults.heal_due()
+        assert not faults.cuts()
 
 
 def test_visitor_evicts_only_own_recordings_and_all_have_a_limit(
