@@ -167,15 +167,15 @@ def test_clearing_that_is_confirmed_during_a_freeze_deletes_nothing(join, tmp_pa
     draw(teacher, (700, 300), (800, 400))
     expect_revision(pupil, 1)
     choose(pupil, "clear")
-    expect(pupil.locator("#clearing")).to_be_visible()
+    expect(pupil.locator("#confirming")).to_be_visible()
     switch(teacher, FREEZE)
     expect(pupil.locator("#state")).to_have_text("Frozen")
-    pupil.locator("#clearing-yes").click()
+    pupil.locator("#confirming-yes").click()
     switch(teacher, FREEZE)
     expect(pupil.locator("#state")).to_have_text("Saved")
     assert settle(teacher, pupil) == 1
     choose(pupil, "clear")
-    pupil.locator("#clearing-yes").click()
+    pupil.locator("#confirming-yes").click()
     expect_revision(teacher, 2)
     assert marks(teacher, tmp_path) == []
 
@@ -246,8 +246,8 @@ def test_teachers_clearing_deletes_what_a_pupil_has_locked(join, tmp_path) -> No
     def texts_after_clearing(page: Page, words: str) -> list[str]:
         settle(teacher, at_home, pupil)
         choose(page, "clear")
-        expect(page.locator("#clearing-words")).to_contain_text(words)
-        page.locator("#clearing-yes").click()
+        expect(page.locator("#confirming-words")).to_contain_text(words)
+        page.locator("#confirming-yes").click()
         expect(page.locator("#say")).to_contain_text("Cleared")
         settle(teacher, pupil)
         return [mark.get("text", mark["kind"]) for mark in marks(teacher, tmp_path)]

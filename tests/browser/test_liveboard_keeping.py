@@ -112,7 +112,7 @@ def test_kept_board_is_owned_and_has_the_unsaved_work_of_both_screens(
     assert [mark for mark in after if mark["kind"] != "stroke"] == before
     expect_file(page, host_url, after[0])
     choose(page, "clear")
-    expect(page.locator("#clearing-words")).to_contain_text("2 objects")  # The picture is still locked.
+    expect(page.locator("#confirming-words")).to_contain_text("2 objects")  # The picture is still locked.
     page.keyboard.press("Escape")
     page.locator("#share").click()
     expect(page.locator("#owning")).to_be_visible()
@@ -276,3 +276,11 @@ def test_kept_board_has_the_comments_and_votes(open_page: Open) -> None:
     expect(page.get_by_role("button", name="Vote: 2 left")).to_be_visible()
     page.keyboard.press("c")
     expect(page.get_by_role("complementary", name="Comments")).to_contain_text("Well put")
+
+
+def test_list_of_boards_says_that_a_demo_is_emptied_also_with_a_drawing(open_page: Open) -> None:
+    page = visit(open_page, "/liveboard/lobby")
+    draw(page, (300, 300), (400, 350))
+    wait_until(page, "() => JSON.stringify(localStorage).includes('openedAt')")
+    choose(page, "rooms")
+    expect(page.locator("#my-boards li")).to_contain_text("a demo board, which the host empties after a while")

@@ -10,14 +10,26 @@ from playwright.sync_api import Page, expect
 from host.testing import host_process
 from tests.browser.conftest import KEEPING, Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, greeted, wait_until
+from tests.browser.liveboard import (
+    BOARD,
+    choose,
+    draw,
+    drop_images,
+    enter,
+    expect_revision,
+    export,
+    greeted,
+    make_room,
+    wait_until,
+)
+from tests.browser.liveboard_files import PNG
 from tests.plugins.liveboard.storage.kit import sql
 
 pytestmark = pytest.mark.browser
 
 WEB = Path(__file__).parents[2] / "web" / "liveboard"
-OF_OTHERS = {"service-worker.js", "difference.js"}
-"""The browser keeps the first by itself; the second is for clients that look for where two boards differ."""
+OF_OTHERS = {"service-worker.js", "difference.js", "sign-out.js", "article", "card"}
+"""The browser keeps the first by itself. The others are not for the board's page."""
 PATIENCE_MS = 60_000
 KEPT = """async (paths) => {
   const found = await Promise.all(paths.map((path) => caches.match(path)));
@@ -53,7 +65,7 @@ def host_url(killed_host: KilledHost) -> str:
 
 def wait_until_kept(page: Page) -> None:
     """Wait until the browser has every module that the page may ask for, and a copy of the board."""
-    modules = [path.relative_to(WEB.parent) for path in WEB.rglob("*.js") if path.name not in OF_OTHERS]
+    modules = [path.relative_to(WEB.parent) for path in WEB.rglob("*.js") if OF_OTHERS.isdisjoint(path.parts[-3:])]
     wait_until(page, KEPT, [f"/{module.as_posix()}" for module in modules])
 
 
@@ -140,3 +152,28 @@ def test_page_that_was_away_keeps_its_drawing_off_the_new_demo_board(open_page: 
 
     expect(page.locator("#empty")).to_be_visible()
     greeted(page)
+
+
+@pytest.mark.parametrize("link", ["edit", "owner"])
+def test_owners_copy_follows_a_renewed_link_and_an_image_says_why_it_is_not_added(open_page, host_url, link) -> None:
+    page = enter(open_page, make_room(host_url)["owner_url"].removeprefix("/liveboard/"), allowed=CUT_OFF)
+    draw(page, (300, 300), (400, 350))
+    digest = expect_revision(page, 1)
+    wait_until(page, KEPT, [])
+    page.get_by_role("button", name="Share", exact=True).click()
+    page.locator(f"#renew-{link}").click()
+    page.locator("#confirming-yes").click()
+    expect(page.locator("#sharing-note")).to_contain_text("no longer work")
+    wait_until(
+        page,
+        """() => JSON.parse(localStorage["liveboard-copies"]).map((name) => name.split(" ")[1]).join()
+          === location.hash.slice(5)""",
+    )
+
+    page.route_web_socket("**/socket", lambda socket: socket.close())
+    page.route("**/api/**", lambda route: route.abort("connectionrefused"))
+    page.reload()
+
+    assert expect_revision(page, 1) == digest
+    drop_images(page, PNG)
+    expect(page.locator("#say")).to_contain_text("The image was not added. Images and PDFs need a connection")

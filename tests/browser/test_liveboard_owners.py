@@ -201,7 +201,7 @@ def test_author_and_history_outlive_retired_sites(
     second.goto(room["edit_url"])
     expect_revision(second, revision)
     choose(second, "clear")
-    second.locator("#clearing-yes").click()
+    second.locator("#confirming-yes").click()
     settle(first, second)
     assert marks(first, tmp_path) == []
 
@@ -242,7 +242,7 @@ def test_author_and_history_outlive_retired_sites(
     expect_revision(second, revision + 1)
     picture(second)
     choose(second, "clear")
-    second.locator("#clearing-yes").click()
+    second.locator("#confirming-yes").click()
     settle(second)
     prepare_faults(second)
     cut(second)

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, add_note, draw, enter, marks, picture, settle
+from tests.browser.liveboard import BOARD, add_note, choose, draw, enter, marks, picture, settle
 from tests.browser.liveboard_text import cut, edit, heal, prepare_faults
 
 pytestmark = pytest.mark.browser
@@ -202,3 +202,30 @@ def test_comments_on_a_deleted_note_are_offered_back(open_page: Open) -> None:
     for text in ("posted", "half written"):
         expect(page.locator("#unapplied blockquote")).to_contain_text(text)
     expect(page.locator("#comment-text")).to_have_value("")
+
+
+@pytest.mark.parametrize("last_key", ["Escape", "End"], ids=["field closed", "field open"])
+def test_restore_of_the_note_without_the_unsaved_text_keeps_the_offer(open_page, tmp_path, last_key):
+    page, other = (enter(open_page, f"restored-offer-{last_key.lower()}") for _ in range(2))
+    add_note(other, "tea")
+    revision = settle(page, other)
+    prepare_faults(page)
+    edit(page)
+    page.keyboard.press("End")
+    cut(page)
+    other.keyboard.press("Delete")
+    page.keyboard.type(" and")
+    page.keyboard.press(last_key)
+    heal(page)
+    expect(page.locator("#unapplied blockquote")).to_have_text("tea and")
+    settle(page, other)
+
+    choose(other, "travel")
+    other.locator("#travel-rev").fill(str(revision))
+    other.get_by_role("button", name="Restore this").click()
+
+    expect(other.locator("#say")).to_contain_text("The board is as it was")
+    settle(other, page)
+    assert [mark["text"] for mark in marks(other, tmp_path)] == ["tea"]
+    expect(page.locator("#unapplied")).to_be_visible()
+    expect(page.locator("#unapplied blockquote")).to_have_text("tea and")

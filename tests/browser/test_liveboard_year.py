@@ -170,7 +170,7 @@ def fill(page: Page, week: int) -> None:
 
 def clear(page: Page) -> None:
     choose(page, "clear")
-    page.locator("#clearing-yes").click()
+    page.locator("#confirming-yes").click()
 
 
 def restore(page: Page, revision: int) -> None:

@@ -77,7 +77,7 @@ CREATE TABLE liveboard.pseudonym_key (
 );
 
 -- Migrations: 0001_boards.sql, 0003_owners.sql, 0004_shares.sql, 0007_history.sql, 0010_classes.sql, 0013_uptime.sql,
---   0015_listed_boards.sql
+--   0015_listed_boards.sql, 0017_password_changes.sql
 CREATE TABLE liveboard.rooms (
     id text NOT NULL,
     title text NOT NULL,
@@ -108,6 +108,7 @@ CREATE TABLE liveboard.rooms (
     gathered_view bigint[] NOT NULL DEFAULT '{0,0,0,0}'::bigint[],
     idle_since timestamp with time zone,
     listed boolean NOT NULL DEFAULT false,
+    password_changes integer NOT NULL DEFAULT 0,
     CONSTRAINT rooms_pkey PRIMARY KEY (id),
     CONSTRAINT rooms_access_check CHECK (access = ANY (ARRAY['open'::text, 'link'::text])),
     CONSTRAINT rooms_id_check CHECK (id ~ '^[a-z0-9][a-z0-9-]{0,63}$'::text),

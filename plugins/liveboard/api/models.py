@@ -94,6 +94,14 @@ class ProofRequest(RequestBody):
     _only_numbers = field_validator("seed", "seeds", mode="before")(_refuse_boolean)
 
 
+class PasswordRequest(BaseModel):
+    """A room's new password."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    password: str = Field(min_length=1, max_length=128)
+
+
 class ProofAnswer(Proof):
     """The result: `holds` if all replicas converged for every seed and nothing acknowledged was lost."""
 
@@ -110,11 +118,11 @@ class ProofAnswer(Proof):
     @classmethod
     def of(cls, played: Mapping[str, Any]) -> Self:
         """The simulation's result, with its words."""
-        seed, seeds = played["seed"], played["seeds"]
+        seeds = played["seeds"]
         sentence = (
             f"{played['converged']} of {seeds} runs on a bad network ended equal, with {played['operations']:,} "
             f"operations saved and {played['counts'].get('lost', 0):,} messages lost on the way, "
             f"in {played['elapsed_ms']:,.0f} ms."
         )
-        seed_note = f"To repeat: quartet liveboard soak --seed {seed} --seeds {seeds}"
+        seed_note = f"To repeat: quartet liveboard soak --seed {played['seed']} --seeds {seeds}"
         return cls(**played, sentence=sentence, seed_note=seed_note)

@@ -6,7 +6,8 @@ from typing import Any, Final
 
 from host.api import HttpProblem, Operation, Request, Response, json_response
 from plugins.liveboard.access import permissions
-from plugins.liveboard.api.models import LookupRequest, RulesRequest
+from plugins.liveboard.access.passwords import BoardPasswords
+from plugins.liveboard.api.models import LookupRequest, PasswordRequest, RulesRequest
 from plugins.liveboard.rooms.expiry import expires_at
 from plugins.liveboard.rooms.purge import purge
 from plugins.liveboard.rooms.registry import NoRoom, Rooms
@@ -18,13 +19,15 @@ _CHOSEN_KEY: Final = re.compile(r"[0-9a-f]{32}")
 KEPT_SHARES: Final = 4
 """One visitor may keep a quarter of `kept_rooms_max`."""
 _OWNER: Final = {403: "This needs the owner key, and the room's password.", 404: "The room does not exist."}
+_RACE: Final = "Somebody changed the password or renewed the owner link at the same time."
 
 
 class OwnerRoutes:
     """The handlers. `admit` returns the row of a request that may view its room, or raises `HttpProblem`."""
 
-    def __init__(self, rooms: Rooms, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
+    def __init__(self, rooms: Rooms, passwords: BoardPasswords, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
         self._rooms = rooms
+        self._passwords = passwords
         self._admit = admit
 
     @Operation(
@@ -83,6 +86,33 @@ class OwnerRoutes:
         if chosen is not None and link not in ("owner", row.owned_by):
             answer["ignored"] = ["x-liveboard-next-key"]
         return json_response(answer)
+
+    @Operation(
+        "PUT",
+        "/api/liveboard/rooms/{room}/password",
+        "Set or change a room's password, take the room off the public list, and disconnect its clients.",
+        request=PasswordRequest,
+        responses={204: "Set.", **_OWNER, 409: _RACE, 429: "The address has had too many passwords hashed."},
+    )
+    async def set_password(self, request: Request) -> Response:
+        row = await self._owned(request)
+        wish: PasswordRequest = await request.json(PasswordRequest)
+        return await self._replace_password(row, await self._passwords.hash(wish.password, request.scope))
+
+    @Operation(
+        "DELETE",
+        "/api/liveboard/rooms/{room}/password",
+        "Remove a room's password.",
+        responses={204: "Removed.", **_OWNER, 409: _RACE},
+    )
+    async def remove_password(self, request: Request) -> Response:
+        return await self._replace_password(await self._owned(request), None)
+
+    async def _replace_password(self, row: RoomRow, password: bytes | None) -> Response:
+        if not await self._rooms.store.set_password(row, password):
+            raise HttpProblem(409, "somebody has just changed this board's password or its owner link")
+        await self._rooms.changed(row.id)
+        return Response(204, b"", [])
 
     @Operation(
         "PATCH",
@@ -176,7 +206,9 @@ class OwnerRoutes:
             return {"room": row.id, "state": "refused"}
         # The title is behind the password.
         title = {"title": row.title} if row.password is None else {}
-        return {"room": row.id, "state": "ok", "role": role, **title, **expiry_of(row, self._rooms.settings)}
+        settings = self._rooms.settings
+        expiry = {"demo": row.demo and settings.demo, **expiry_of(row, settings)}
+        return {"room": row.id, "state": "ok", "role": role, **title, **expiry}
 
     async def _check_may_delete(self, request: Request) -> None:
         if not self._rooms.visitors.is_admin(request.scope):

@@ -90,7 +90,8 @@ class RoomRoutes:
 
     def add_to(self, router: Router) -> None:
         rename = renamer(self._enter_to_rename, self.rooms.store)
-        router.include(self, rename, qr_code_maker(self._admit), OwnerRoutes(self.rooms, self._admit))
+        owner_routes = OwnerRoutes(self.rooms, self.passwords, self._admit)
+        router.include(self, rename, qr_code_maker(self._admit), owner_routes)
 
     @Operation(
         "GET",

@@ -39,6 +39,7 @@ from plugins.liveboard.rooms.registry import NoRoom, RoomEnded, Rooms, RoomsFull
 from plugins.liveboard.rooms.room import CLOSE_BASE, Room
 from plugins.liveboard.storage.committer import Offered, disk_bytes
 from plugins.liveboard.storage.quotas import Full
+from plugins.liveboard.storage.store import RoomRow
 from plugins.liveboard.storage.usage import OPERATION_ROW_BYTES
 
 SUBPROTOCOL: Final = "liveboard.v1"
@@ -98,13 +99,13 @@ class WebSocketHandler:
         try:
             with visitors.place(visitor, None, max(VISITOR_SOCKETS_MIN, 2 * clients_max)):
                 hello = await self._hello(socket)
-                room, role = await self._enter(request, hello)
+                room, role, password = await self._enter(request, hello)
                 # A tenth of a room's places stays free for other addresses.
                 with (
                     visitors.place(visitor, room.id, clients_max - clients_max // 10),
                     self.rooms.memory.hold(room, visitor),
                 ):
-                    await Session(self, room, hello, role, socket).run()
+                    await Session(self, room, hello, role, password, socket).run()
         except HttpProblem as problem:
             raise Goodbye(f.ByeReason.FULL, problem.detail, _wait_ms(problem)) from None
 
@@ -119,8 +120,8 @@ class WebSocketHandler:
             return hello
         raise Goodbye(f.ByeReason.SILENT, "nothing was said")
 
-    async def _enter(self, request: Request, hello: f.Hello) -> tuple[Room, int]:
-        """Return the room and the client's role in it."""
+    async def _enter(self, request: Request, hello: f.Hello) -> tuple[Room, int, bytes | None]:
+        """Return the room, the client's role in it, and the hash of the password that the client has shown."""
         if self.rooms.is_leaving:
             raise Goodbye(f.ByeReason.RESTART, "the server restarts", 1000)
         try:
@@ -128,7 +129,8 @@ class WebSocketHandler:
             role = permissions.role_of(room.row, hello.key)
             if role is None:
                 raise Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(room.row, hello.key))
-            await self._check_password(room, request, hello)
+            row = room.row
+            await self._check_password(row, request, hello)
             _check_space(room)
             self.rooms.visitors.claims.take(request.scope)
             if room.row.demo and not wants_demo(room.id, request.scope, self.settings):
@@ -145,7 +147,7 @@ class WebSocketHandler:
             raise Goodbye(f.ByeReason.NO_ROOM, "A board's name has only a-z, digits and hyphens.") from None
         except RoomsFull:
             raise Goodbye(f.ByeReason.FULL, "the host has reached its limit of rooms") from None
-        return room, role
+        return room, role, row.password
 
     async def claim_site(self, room: Room, scope: Scope, key: str, site: bytes, token: bytes) -> bool:
         """Claim a site for the client that has entered with this scope and key. Return whether its token owns it."""
@@ -165,9 +167,9 @@ class WebSocketHandler:
         may_create = not hello.key or (self.settings.demo and is_landing(name))
         return await self.rooms.get(name, request.scope, may_create=may_create)
 
-    async def _check_password(self, room: Room, request: Request, hello: f.Hello) -> None:
+    async def _check_password(self, row: RoomRow, request: Request, hello: f.Hello) -> None:
         try:
-            if await self.passwords.opens(room.row, hello.password, hello.key, request):
+            if await self.passwords.opens(row, hello.password, hello.key, request):
                 return
             text = "Wrong password." if hello.password else "This needs a password."
         except HttpProblem as problem:
@@ -181,7 +183,15 @@ class WebSocketHandler:
 class Session:
     """One admitted client. The task of its connection runs it."""
 
-    def __init__(self, handler: WebSocketHandler, room: Room, hello: f.Hello, role: int, socket: WebSocket) -> None:
+    def __init__(
+        self,
+        handler: WebSocketHandler,
+        room: Room,
+        hello: f.Hello,
+        role: int,
+        password: bytes | None,
+        socket: WebSocket,
+    ) -> None:
         rooms, settings = handler.rooms, handler.settings
         now = trio.current_time()
         self.rooms = rooms
@@ -192,6 +202,7 @@ class Session:
         self.room = room
         self.hello = hello
         self.role = role
+        self._password = password
         self._scope = trio.CancelScope()
         self.subscriber = Subscriber(room.fanout, socket, rooms.start_soon, self._end, visitor=self._visitor)
         self.sites = {hello.site}
@@ -223,10 +234,10 @@ class Session:
             self._redaction = await room.redactor.redaction(room.log)
         if room.is_closed:
             raise Goodbye(f.ByeReason.RESTART, "the room has just closed", 100)
-        # The room may have filled, or the link been renewed, while this client waited to enter.
+        # The room may have filled, or its link or password been changed, while this client waited to enter.
         _check_space(room)
-        if permissions.role_of(room.row, hello.key) is None:
-            raise Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(room.row, hello.key))
+        if refusal := self._lost_access():
+            raise refusal
         for other in [each for each in room.sessions if hello.site in each.sites and each.role <= self.role]:
             # A page that lost its connection comes back before the old one is found dead; or a tab was duplicated,
             # and then the older draws a new site.
@@ -257,11 +268,20 @@ class Session:
         self.subscriber.bye(goodbye)
 
     def check_access(self) -> None:
-        """Send this client away if its link was revoked, or else tell it the owner's new rules."""
-        if permissions.role_of(self.room.row, self.hello.key) is None:
-            self.bye(Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(self.room.row, self.hello.key)))
+        """Send this client away if it has lost its access, or else tell it the owner's new rules."""
+        if refusal := self._lost_access():
+            self.bye(refusal)
         else:
             self._tell_rules()
+
+    def _lost_access(self) -> Goodbye | None:
+        """Why this client may no longer be here."""
+        row = self.room.row
+        if permissions.role_of(row, self.hello.key) is None:
+            return Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(row, self.hello.key))
+        if row.password not in (None, self._password):
+            return Goodbye(f.ByeReason.PASSWORD, "The owner has set a new password.")
+        return None
 
     def _tell_rules(self) -> None:
         row, told = self.room.row, self._rules_told

@@ -212,6 +212,24 @@ class Store:
         )
         return None if found is None else RoomRow(*found)
 
+    async def set_password(self, row: RoomRow, password: bytes | None) -> bool:
+        """Replace the password's hash. Return False if the password or the owner has changed since `row`."""
+        found = await self._postgres.fetch_one(
+            """UPDATE liveboard.rooms SET password = %(new)s, listed = listed AND %(new)s::bytea IS NULL,
+                   password_changes = password_changes + 1, version = version + 1
+               WHERE id = %(room)s AND secret = %(secret)s AND password IS NOT DISTINCT FROM %(old)s
+                 AND owned_by = %(owned_by)s AND owner_renewals = %(number)s RETURNING id""",
+            {
+                "room": row.id,
+                "secret": row.secret,
+                "old": row.password,
+                "new": password,
+                "owned_by": row.owned_by,
+                "number": row.owner_renewals,
+            },
+        )
+        return found is not None
+
     async def set_rules(self, room: str, frozen: bool | None, others: bool | None, view: list[int] | None) -> None:
         """Change those of the owner's rules that are not None. A view counts as one more gathering."""
         await self._postgres.execute(

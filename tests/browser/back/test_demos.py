@@ -146,6 +146,18 @@ def test_password_of_a_board(hand, site_url):
     hand.wait(IS_LIVE)
 
 
+def test_owner_sets_a_password_after_back(hand, site_url):
+    """Forms: _boards:password-setting"""
+    hand.visit(make_room(site_url)["owner_url"])
+    for password, done in (("first", "The password is set."), ("second", "The password is changed.")):
+        hand.wait(IS_LIVE)
+        hand.read("document.querySelector('#sharing').close()")
+        hand.do("#share", Enter("#new-password", password), "#save-password")
+        hand.wait_for_text(done)
+        hand.visit("/livez")
+        hand.back()
+
+
 def test_export_of_a_board(hand, site_url, page):
     """Forms: _export:dialog"""
 

@@ -174,9 +174,10 @@ export class Board extends EventTarget {
     this.#tell("change");
   }
 
-  /** Attaches a value to marks, or to the board. This is not an undo step. @param {import("../core/types.d.ts").OpId[]} targets @param {string} key @param {object} value */
-  attach(targets, key, value) {
-    this.#make([{ kind: "attach", targets, key, value: JSON.stringify(value) }]);
+  /** Attaches a value to marks, or to the board, as one step. @param {import("../core/types.d.ts").OpId[]} targets @param {string} key @param {object} value @param {{poll?: string, titles?: string[]}} [about] what its undo must know */
+  attach(targets, key, value, about = {}) {
+    const ids = this.#make([{ kind: "attach", targets, key, value: JSON.stringify(value) }]);
+    this.undoHistory.did(ids, [], { key, ...about });
     this.#tell("change");
   }
 

@@ -1,6 +1,6 @@
 // Uploads and downloads images, and checks each against its hash.
 
-import { problemFrom, reach } from "../../assets/fetch.js";
+import { explain, Problem, problemFrom, reach } from "../../assets/fetch.js";
 
 import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
@@ -9,6 +9,14 @@ const TIMEOUT_MS = 30_000;
 const PDF_TIMEOUT_MS = 130_000;
 
 /** What the host says of an image it keeps. @typedef {{sha256: string, bytes: number, type: string, url: string}} KeptImage */
+
+/** Why an image or a PDF is not on the board. @param {unknown} error of `put` or `putPdf` */
+export function whyNotAdded(error) {
+  const isOffline = error instanceof Problem && error.kind === "offline" && error.type !== "host-signed-out";
+  if (isOffline) return "Images and PDFs need a connection to the host. Add them again when the board is online.";
+  const { headline, detail } = explain(error);
+  return `${headline}. ${detail}`.trim();
+}
 
 export class Images {
   #room;

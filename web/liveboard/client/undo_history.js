@@ -7,7 +7,8 @@ import { keyOf, partsOf } from "../core/operations.js";
  * The numbers by site, ascending: one site, unless the server took that from this page in the middle of the step.
  * `isReversed`: it took another step back, so doing that again is hiding it.
  * `hidden`: the removals that it has taken back. They count exactly while its other operations do not.
- * @typedef {{sites: Record<string, number[]>, isReversed?: boolean, isPageEdit?: boolean, hidden?: Record<string, number[]>}} Step
+ * `attached`: it is one attachment, such as a vote in `poll`, or the note of a rename between two `titles`.
+ * @typedef {{sites: Record<string, number[]>, isReversed?: boolean, isPageEdit?: boolean, hidden?: Record<string, number[]>, attached?: {key: string, poll?: string, titles?: string[]}}} Step
  */
 /** A step and whether its operations are to count from now on. @typedef {Step & {visible: boolean}} Turn */
 
@@ -21,6 +22,8 @@ export class UndoHistory {
   #pauses = 0;
   /** May undo a step in its own way, and says whether it did. @type {(step: Step) => boolean} */
   undoInstead = () => false;
+  /** Says why a step can no longer be undone or redone, or nothing. @type {(step: Step) => string} */
+  whyFinal = () => "";
 
   /** The step that `undo` takes next. */
   get nextUndo() {
@@ -39,10 +42,10 @@ export class UndoHistory {
     return this.#undone.length > 0;
   }
 
-  /** Something new was done: what was undone is not done again any more. @param {OpId[]} ids @param {OpId[]} [hidden] */
-  did(ids, hidden = []) {
+  /** Something new was done: what was undone is not done again any more. @param {OpId[]} ids @param {OpId[]} [hidden] @param {Step["attached"]} [attached] */
+  did(ids, hidden = [], attached = undefined) {
     if (ids.length + hidden.length === 0 || this.#pauses) return;
-    this.#done.push({ sites: bySite(ids), ...(hidden.length > 0 && { hidden: bySite(hidden) }) });
+    this.#done.push({ sites: bySite(ids), ...(hidden.length > 0 && { hidden: bySite(hidden) }), ...(attached && { attached }) });
     if (this.#done.length > STEPS_MAX) this.#done.shift();
     this.#undone = [];
   }
@@ -67,6 +70,7 @@ export class UndoHistory {
   /** Drops a step that has left nothing to undo. @param {Step | undefined} step */
   forget(step) {
     this.#done = this.#done.filter((each) => each !== step);
+    this.#undone = this.#undone.filter((each) => each !== step);
   }
 
   /** What was done last took back an earlier step: it is not to be undone, but that step can be done again. */

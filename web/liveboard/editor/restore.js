@@ -32,6 +32,14 @@ const ATTACHED = ["link", "route"];
 const ON_SERVER = "If this step brings back objects that were deleted long ago, they show when you reconnect.";
 const COPY_LACKS = "A copy lacks the later comments and votes, and counts as your drawing.";
 const NO_EFFECT = "This step changes nothing, because its objects have been changed or deleted since.";
+/** The steps that change nothing in the drawing, by the key of their attachment. @type {Record<string, string>} */
+const ATTACHING = {
+  vote: "your last change to your votes",
+  poll: "your last change to the round of voting",
+  comment: "your last change to the comments",
+  resolved: "your last change to the comments",
+  timer: "your last change to the timer",
+};
 
 /**
  * Marks that show are changed in place. The others are drawn again as copies, so `revive` brings them back first.
@@ -266,7 +274,9 @@ export async function explainTurn(editor, step, before, after, isUndo) {
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
  * @param {Shown[]} before @param {Shown[]} after @param {boolean} isUndo
  */
-function sayWhatTurnDid(editor, { sites }, before, after, isUndo) {
+function sayWhatTurnDid(editor, { sites, attached }, before, after, isUndo) {
+  const what = ATTACHING[attached?.key ?? ""];
+  if (what) return editor.say(`${isUndo ? "Undo has taken back" : "Redo has repeated"} ${what}.`);
   const { board } = editor;
   const { saved, unsaved, picture, isSynced } = board.replica;
   const turn = unsaved.at(-1)?.operation;

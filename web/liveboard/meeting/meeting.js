@@ -64,8 +64,8 @@ export async function startMeeting(app) {
   let counts = "";
   board.addEventListener("change", () => {
     const { picture } = board.replica;
-    // Undo can take back the vote of a restored revision or of a file.
-    const undone = attachmentsOf(picture, "poll").map((each) => picture.isHidden(keyOf(each)));
+    // An undo of an attachment to the board changes no mark.
+    const undone = ["poll", "timer"].flatMap((key) => attachmentsOf(picture, key)).map((each) => picture.isHidden(keyOf(each)));
     const now = [editor.canEdit, undone, ...KEYS.map((key) => attachmentsOf(picture, key).length)].join();
     if (now !== counts) updateSoon();
     counts = now;

@@ -36,7 +36,7 @@ export async function createTimer(app, bar) {
   }));
   const clock = html("b", { role: "timer" });
   const pause = button("Pause", () => set(left(), !read()?.isRunning));
-  const controls = html("span", {}, pause, button("+1 min", () => set(left() + MINUTE_MS, read()?.isRunning)), button("Stop", () => set(0, false)));
+  const controls = html("span", {}, pause, button("+1 min", () => set(left() + MINUTE_MS, read()?.isRunning), { "data-repeats": true }), button("Stop", () => set(0, false)));
   const element = html("div", { id: "timer", hidden: true }, clock, controls);
   bar.append(element);
 

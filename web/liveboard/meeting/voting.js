@@ -1,7 +1,7 @@
 // Dot voting. Everybody has the same number of votes, and the page shows totals only after the vote has ended.
 
 import { button, html, write } from "/assets/dom.js";
-import { confirmed } from "../panels/confirm.js";
+import { confirmed } from "/assets/confirm.js";
 import { clearViewBeside } from "./clear_view.js";
 import { changeOfResult, pollOf, pollsOf, stateOf, sum, VOTES_MAX, votesInWords } from "./state.js";
 import { captionOf, currentMark, markLink, me, numberForm, panel, randomId, render } from "./widgets.js";
@@ -35,6 +35,12 @@ export function createVoting(app, bar) {
   bar.append(opener);
   /** What `changeOfResult` said last; null before the first update. @type {string | null} */
   let knownChange = null;
+  // An undo must not change a result that everybody has seen.
+  board.undoHistory.whyFinal = ({ attached }) => {
+    const poll = pollOf(editor.picture);
+    const isOver = attached?.poll !== undefined && !(poll?.isOpen && poll.id === attached.poll);
+    return isOver ? "That vote has ended, so your votes stay as they are." : "";
+  };
 
   /** @returns {import("./meeting.js").Badge[]} */
   function update() {
@@ -63,7 +69,7 @@ export function createVoting(app, bar) {
     write(hint, !poll ? "Everybody votes on objects. The totals appear when the vote ends." : canVote ? `Select an object, then add a vote. You have ${left} left. ${voters}` : `${voters} ${change}`.trim());
     render(list, [poll?.id, canVote, rows, rows.map(([key]) => captionOf(app, key))], () => rows.map(([key, count]) => {
       const step = (/** @type {number} */ by, /** @type {boolean} */ isPossible) => {
-        const vote = () => isPossible && board.attach(editor.idsOf([key]), "vote", { poll: poll?.id, person: me, count: count + by });
+        const vote = () => isPossible && board.attach(editor.idsOf([key]), "vote", { poll: poll?.id, person: me, count: count + by }, { poll: poll?.id });
         return canVote ? button(by > 0 ? "+" : "−", vote, { "aria-label": by > 0 ? "Add a vote" : "Remove a vote", "aria-disabled": String(!isPossible) }) : "";
       };
       return html("li", {}, markLink(app, key), step(-1, count > 0), html("b", {}, String(count)), step(1, left > 0));

@@ -9,6 +9,8 @@ import { keyIn, recallBoard } from "./address.js";
 
 /** With a room's name, the item for the key of its last link. The host may not have said yet what that key grants. */
 export const OPENED = "liveboard-opened-";
+/** The window's event after the address has come to stand for another key. */
+export const KEY_CHANGED = "liveboard-key";
 
 /** Tells a person's keys of one board apart, and opens nothing. @param {string} key */
 const digestOf = (key) => toHex(sha256(new TextEncoder().encode(key))).slice(0, 8);
@@ -24,6 +26,7 @@ export function setAddressKey(room, key) {
   if (address.searchParams.has("key")) address.searchParams.delete("key");
   address.hash = isStored ? "" : `key=${key}`;
   history.replaceState({ ...history.state, keyDigest: digestOf(key) }, "", address);
+  dispatchEvent(new Event(KEY_CHANGED));
 }
 
 /** After a reload this is the same key. A bookmark gets the best one that the person has. @param {string} room */

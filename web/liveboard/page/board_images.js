@@ -2,7 +2,7 @@
 
 import { explain } from "/assets/fetch.js";
 import { RefusedEdit } from "../client/edit_rules.js";
-import { Images } from "../client/images.js";
+import { Images, whyNotAdded } from "../client/images.js";
 import { decodeOperation } from "../core/codec.js";
 import { shiftOffStack } from "../editor/sight.js";
 import { whyUnreadable } from "../formats/unreadable.js";
@@ -127,8 +127,7 @@ export class BoardImages {
           notes.add(`${file.name}: ${error.message}`);
           continue;
         }
-        const { headline, detail } = explain(error);
-        notes.add(error instanceof DOMException ? whyUnreadable(file, "The browser cannot read this image.") : `${headline}. ${detail}`);
+        notes.add(error instanceof DOMException ? whyUnreadable(file, "The browser cannot read this image.") : `${files.length > 1 ? "" : "The image was not added. "}${whyNotAdded(error)}`);
       }
     }
     const words = files.length > 1 ? [`Added ${keys.length} of ${files.length} images.`, ...notes] : [...notes];

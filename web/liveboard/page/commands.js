@@ -73,8 +73,16 @@ function turn(editor, isUndo) {
   const { board, stage: { scene } } = editor;
   const step = isUndo ? board.undoHistory.nextUndo : board.undoHistory.nextRedo;
   if (!step || editor.isReadOnly) return;
+  const refusal = board.undoHistory.whyFinal(step);
+  if (refusal) {
+    board.undoHistory.forget(step);
+    board.dispatchEvent(new Event("change"));
+    return editor.say(refusal);
+  }
   const before = [...scene.marks()];
   const rest = isUndo ? board.undo() : board.redo();
+  const titles = step.attached?.titles;
+  if (titles) return void import("../panels/boards.js").then(({ turnRename }) => turnRename(editor, titles, isUndo));
   editor.dispatchEvent(new CustomEvent("turned", { detail: { step, before } }));
   const after = [...scene.marks()];
   const loading = import("../editor/restore.js");

@@ -1,6 +1,7 @@
 // Puts the contents of a file or the clipboard on the board.
 
-import { explain, Problem } from "/assets/fetch.js";
+import { Problem } from "/assets/fetch.js";
+import { whyNotAdded } from "../client/images.js";
 import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
 import { importWithImageSizes } from "../formats/import.js";
 import { add, centred } from "../editor/clipboard.js";
@@ -114,7 +115,7 @@ async function kept({ bytes, type, edit }, pictures, reasons) {
     const image = await pictures.images.put(blob);
     return { type: image.type, sha256: image.sha256, fileBytes: image.bytes, isReduced };
   } catch (error) {
-    if (error instanceof Problem) reasons.add(explain(error).detail);
+    if (error instanceof Problem) reasons.add(whyNotAdded(error));
     return null;
   }
 }

@@ -1,7 +1,7 @@
 // Connects the parts of the board's page and shows its status.
 
 import "./upgrade.js";
-import { setDisabled, write } from "/assets/dom.js";
+import { one, setDisabled, whileDisabled, write } from "/assets/dom.js";
 import { explain, Problem, requestJson, signIn } from "/assets/fetch.js";
 import { session } from "/assets/storage.js";
 import { attachmentsOf } from "../client/attachment_index.js";
@@ -269,7 +269,8 @@ byId("title").addEventListener("click", () => {
 });
 byId("naming").addEventListener("submit", (event) => {
   event.preventDefault();
-  void import("../panels/boards.js").then(({ renameRoom }) => renameRoom(editor, place.room, fieldById("board-title").value.trim()));
+  const rename = async () => (await import("../panels/boards.js")).renameRoom(editor, fieldById("board-title").value.trim());
+  void whileDisabled(one("#naming button", HTMLButtonElement), rename);
 });
 
 board.addEventListener("picture", (event) => {
@@ -294,7 +295,7 @@ board.addEventListener("rules", async (event) => {
 board.addEventListener("bye", async (event) => {
   void import("../panels/ended.js").then(({ showEnded }) => showEnded(app, /** @type {CustomEvent} */ (event).detail), () => {});
   const { passwordFor } = await panel(import("../panels/password.js"));
-  passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
+  passwordFor(board, /** @type {CustomEvent} */ (event).detail);
 });
 if (isDemo && isAlwaysDemo) above.addEventListener("pointerdown", () => editor.say(`${landing?.isShared ? "Other visitors see this demo board" : "The host empties this demo board after a while"}. “Keep this drawing” makes it yours.`), { once: true });
 if (landing?.isShared) watchShared(app);

@@ -1,8 +1,9 @@
 // Caches the page and its board for use without the host.
 
+import { removeCopies } from "../client/my_boards.js";
 import { openCopy } from "../client/offline_copy.js";
-import { recall, remember } from "./address.js";
-import { addressKey } from "./address_key.js";
+import { keyIn, recall, recallBoard, remember } from "./address.js";
+import { addressKey, KEY_CHANGED } from "./address_key.js";
 import { popup } from "./elements.js";
 import { offerReload } from "./upgrade.js";
 
@@ -15,40 +16,61 @@ const BOARDS_MAX = 20;
 const BOARDS = "liveboard-copies";
 const FULL = "This browser's storage is full, so its offline copy of the board is out of date. Forget boards under My boards, then reload.";
 
-let [isKept, isPageKept, isCopyMissed] = [false, false, false];
+let [isPageKept, isCopyMissed] = [false, false];
+/** The key under which this page writes its copy. @type {{key: string, end: AbortController} | null} */
+let kept = null;
 
 /** From now on this browser has the page and a copy of its board. @param {Board} board @param {Place} place */
 export async function cacheForOffline(board, place) {
   if (!isPageKept) void keepPage(board);
-  if (isKept) return;
-  isKept = true;
   // A board with a password is shown to nobody who has not said it.
   if (board.person.password || board.hasEnded) return;
   // The next visit comes by the address as it is now, which no longer shows an owner key.
-  const name = nameOf({ room: place.room, key: addressKey(place.room) });
+  const key = addressKey(place.room);
+  if (kept?.key === key) return;
+  const earlier = kept;
+  earlier?.end.abort();
+  kept = { key, end: new AbortController() };
+  const { signal } = kept.end;
+  // Renewing a link changes the address.
+  addEventListener(KEY_CHANGED, () => void cacheForOffline(board, place), { signal });
+  const name = nameOf({ room: place.room, key });
   await makeRoom(name);
   const copy = await openCopy(name);
   let timer = 0;
   const write = async () => {
+    if (board.hasEnded || signal.aborted) return;
     const { title, role, mayChangeOthers } = board;
-    if (!board.hasEnded && (await copy.write(board.replica, { title, role, mayChangeOthers })) === false) say(board, FULL);
+    if ((await copy.write(board.replica, { title, role, mayChangeOthers })) === false) say(board, FULL);
     timer = 0;
   };
-  board.addEventListener("change", () => (timer ||= setTimeout(write, WRITE_EVERY_MS)));
+  board.addEventListener("change", () => (timer ||= setTimeout(write, WRITE_EVERY_MS)), { signal });
   await write();
+  if (earlier) await removeCopies(place.room, earlier.key);
+}
+
+/** The board has a password now, so this browser keeps no copy of it. @param {string} room */
+export async function dropCopies(room) {
+  kept?.end.abort();
+  kept = null;
+  await removeCopies(room);
 }
 
 /** Shows the copy, if there is one. @param {Board} board @param {Place} place */
 export async function showCopy(board, place) {
   const hasCopy = await loadCopy(board, place);
-  if (!hasCopy && !isKept && !isCopyMissed) say(board, "This browser has no copy of this board. Its contents show when the host is back.");
+  if (!hasCopy && !kept && !board.person.password && !isCopyMissed) say(board, "This browser has no copy of this board. Its contents show when the host is back.");
   isCopyMissed = !hasCopy;
   if (navigator.serviceWorker?.controller) await loadTools();
 }
 
 /** Puts the copy on the board. Returns whether there is one. @param {Board} board @param {Place} place */
 export async function loadCopy(board, place) {
-  const copy = await (await openCopy(nameOf(place))).read();
+  const { owner = "", edit = "" } = recallBoard(place.room);
+  const read = async (/** @type {string} */ key) => (await openCopy(nameOf({ room: place.room, key }))).read();
+  // An owner's copy is named by the edit key, which the address shows.
+  const isOwner = owner !== "" && place.key === keyIn(owner);
+  const copy = (await read(place.key)) ?? (isOwner ? await read(keyIn(edit)) : null);
   if (copy) board.show(copy.frames, copy.about, copy.isPartial);
   return copy !== null;
 }

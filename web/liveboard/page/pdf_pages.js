@@ -1,6 +1,7 @@
 // Puts the pages of a PDF on the board, each as a locked image in a frame. The server renders them.
 
 import { explain } from "/assets/fetch.js";
+import { whyNotAdded } from "../client/images.js";
 import { withSettings } from "../client/settings.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { makingWay } from "../editor/clipboard.js";
@@ -38,9 +39,9 @@ export async function openPdf({ editor, images, look, pointers }, file, place) {
       total = batch.total;
     }
   } catch (error) {
-    const { headline, detail } = explain(error);
+    const { detail } = explain(error);
     const limit = Number(/larger than (\d+) bytes/.exec(detail)?.[1]) / 2 ** 20;
-    failure = `${file.name}: ${limit >= 1 ? `The host opens PDFs of up to ${Math.floor(limit)} MiB. Split this one.` : `${headline}. ${detail}`}`;
+    failure = `${file.name}: ${limit >= 1 ? `The host opens PDFs of up to ${Math.floor(limit)} MiB. Split this one.` : whyNotAdded(error)}`;
   }
   clearInterval(progress);
   if (!pages.length) return failure;

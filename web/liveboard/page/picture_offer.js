@@ -1,6 +1,7 @@
 // Says when an imported SVG looks much different from its file, and offers the file as a picture instead.
 
-import { explain, Problem } from "/assets/fetch.js";
+import { Problem } from "/assets/fetch.js";
+import { whyNotAdded } from "../client/images.js";
 import { RefusedEdit } from "../client/edit_rules.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { partsOf } from "../core/operations.js";
@@ -60,7 +61,7 @@ export class PictureOffer {
       return true;
     } catch (error) {
       if (error instanceof RefusedEdit) editor.say(error.message);
-      else if (error instanceof Problem) editor.say(`The picture was not added. ${explain(error).detail}`);
+      else if (error instanceof Problem) editor.say(`The picture was not added. ${whyNotAdded(error)}`);
       else throw error;
       return false;
     }

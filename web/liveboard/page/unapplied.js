@@ -34,6 +34,8 @@ const NOTE_LACKS =
   "The new note has only your text. History can restore the deleted object with its comments and votes.";
 /** The notice shows this much. Its buttons give the whole text. */
 const SHOWN_LETTERS_MAX = 5000;
+/** A Restore brings a deleted object back with its last text, and changes that text within this time. */
+const SETTLING_MS = 30_000;
 const NOTE_GAP = 160;
 const NOTES_PER_ROW = 5;
 
@@ -56,6 +58,8 @@ export class Unapplied extends EventTarget {
   #writes;
   /** @type {Loss[]} */
   #losses = [];
+  /** Texts that the board has shown after all, and since when. @type {Map<Loss, number>} */
+  #withdrawn = new Map();
   /** The comment in this page's field. Only later pages offer it. @type {Loss} */
   #comment = { mark: `draft ${randomKey()}`, reason: "unposted", text: "" };
   #headline = html("p", { role: "alert" });
@@ -90,6 +94,8 @@ export class Unapplied extends EventTarget {
       this.offer(loss);
     });
     editor.board.addEventListener("change", () => this.#withdraw());
+    // From then on, a change of the text is this person's own.
+    byId("words").addEventListener("input", () => this.#withdrawn.clear());
     watchItem(this.#item, () => this.#load(this.#losses));
     this.#load();
     this.#withdraw();
@@ -125,6 +131,13 @@ export class Unapplied extends EventTarget {
     this.#withdraw();
   }
 
+  /** Withdraws the text of an open field, whose object takes it after all. @param {Loss} loss */
+  applied(loss) {
+    const isOffered = this.#losses.some(({ mark }) => mark === loss.mark);
+    this.offer({ ...loss, text: "" }, loss.text);
+    if (isOffered) this.#withdrawn.set(loss, performance.now());
+  }
+
   /** Notes the page under a loss's objects, and how far that page had been moved by then. @param {Loss} loss @returns {Loss} */
   #withPage(loss) {
     const { scene, measure } = this.#editor.stage;
@@ -148,14 +161,28 @@ export class Unapplied extends EventTarget {
   #withdraw() {
     const { replica, link } = this.#editor.board;
     this.#putBack.hidden = !this.#editor.canEdit || link.state === "error";
-    if (!this.#losses.length || !replica.isSynced) return;
+    if (!replica.isSynced) return;
+    this.#offerAgain();
+    if (!this.#losses.length) return;
     const left = this.#losses.filter(({ mark, text, reason }) => {
       const shown = replica.picture.get(mark);
       if (shown && reason === "commented")
         return !shown.features?.said.some((each) => fieldsOf(each.value).text === text);
       return !shown || wordsOf(shown) !== text || (reason === "refused" && replica.unsaved.length > 0);
     });
+    for (const loss of this.#losses) if (!left.includes(loss)) this.#withdrawn.set(loss, performance.now());
     if (left.length < this.#losses.length) this.#set(left);
+  }
+
+  /** Offers the texts that have come back only for a moment. */
+  #offerAgain() {
+    for (const [loss, since] of this.#withdrawn) {
+      const shown = this.#editor.board.replica.picture.get(loss.mark);
+      const isSettled = loss.reason !== "deleted" || performance.now() - since > SETTLING_MS;
+      const isGone = shown !== undefined && !contains(wordsOf(shown), loss.text);
+      if (isSettled || isGone) this.#withdrawn.delete(loss);
+      if (isGone && !isSettled) this.#set([...this.#losses, loss]);
+    }
   }
 
   /** @param {Loss[]} losses */

@@ -1,16 +1,18 @@
 // Boards: the lists of mine and of open ones, making one, and renaming this one.
 
-import { html, one } from "/assets/dom.js";
+import { html, one, whileDisabled } from "/assets/dom.js";
 import { explain, inWords, Problem, requestJson } from "/assets/fetch.js";
 import { session } from "/assets/storage.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet, showTitle } from "../page/elements.js";
 import { askBoard, remember } from "../page/address.js";
 import { addressFor } from "../page/address_key.js";
-import { confirmed } from "./confirm.js";
+import { confirmed } from "/assets/confirm.js";
 import { listMyBoards } from "./my_boards.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
+
+const LEAVING_MS = 5000;
 
 /** @param {import("../page/commands.js").App} app */
 export async function showRooms({ place: { room: here }, leave }) {
@@ -24,7 +26,8 @@ export async function showRooms({ place: { room: here }, leave }) {
     const password = fieldById("room-password").value;
     const listing = access === "open" && !password ? { listed: true } : {};
     const wish = { title: fieldById("room-title").value.trim(), access, others: fieldById("room-others").checked, password, ...listing };
-    leave(() => createRoom(wish).then(enterRoom, (error) => (byId("rooms-note").textContent = inWords(error))), wish);
+    const create = () => createAndEnter(wish, (words) => (byId("rooms-note").textContent = words));
+    leave(() => whileDisabled(one("button", HTMLButtonElement, form), create), wish);
   };
   try {
     const { data } = await requestJson("/api/liveboard/rooms");
@@ -37,20 +40,61 @@ export async function showRooms({ place: { room: here }, leave }) {
 }
 
 /** Makes a board and goes there. @param {EditorState} editor @param {Record<string, unknown>} wish */
-export const makeRoom = (editor, wish) => createRoom(wish).then(enterRoom, (error) => editor.say(inWords(error)));
+export const makeRoom = (editor, wish) => createAndEnter(wish, (words) => editor.say(words));
 
-/** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} wanted */
-export async function renameRoom(editor, room, wanted) {
-  const { rights } = editor.board;
+/** The old page stays until the new board has loaded, and must not make another meanwhile. Back may show it again. */
+let isCreating = false;
+addEventListener("pageshow", () => (isCreating = false));
+
+/** @param {Record<string, unknown>} wish @param {(words: string) => void} complain */
+async function createAndEnter(wish, complain) {
+  if (isCreating) return;
+  isCreating = true;
   try {
-    const title = await saveTitle(editor.board, wanted, fieldById("board-title").defaultValue);
+    enterRoom(await createRoom(wish));
+    // The user may have stopped the browser from leaving.
+    setTimeout(() => (isCreating = false), LEAVING_MS);
+  } catch (error) {
+    isCreating = false;
+    complain(inWords(error));
+  }
+}
+
+/** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} wanted */
+export async function renameRoom(editor, wanted) {
+  const { board } = editor;
+  const { rights } = board;
+  const before = fieldById("board-title").defaultValue;
+  try {
+    const title = await saveTitle(board, wanted, before);
     byId("naming").hidePopover();
-    showTitle((editor.board.title = title));
-    rememberBoard(room, { title });
-    editor.board.finishWork(rights, () => editor.board.attach([], "renamed", {}));
+    adoptTitle(board, title);
+    if (title === before || title !== wanted) return;
+    board.finishWork(rights, () => board.attach([], "renamed", {}, { titles: [before, title] }));
   } catch (error) {
     editor.say(inWords(error));
   }
+}
+
+/** Follows the undo or redo of a rename, because the name is no operation. @param {EditorState} editor @param {string[]} titles before and after @param {boolean} isUndo */
+export async function turnRename(editor, titles, isUndo) {
+  const { board } = editor;
+  const [wanted = "", shown = ""] = isUndo ? titles : titles.toReversed();
+  try {
+    adoptTitle(board, await saveTitle(board, wanted, shown));
+  } catch (error) {
+    board.undoHistory.putBack(isUndo);
+    return editor.say(`The board keeps its name. ${inWords(error)}`);
+  }
+  board.undoHistory.without(() => board.attach([], "renamed", {}));
+  editor.say(`The board’s name is “${board.title}”.`);
+}
+
+/** @param {EditorState["board"]} board @param {string} title */
+function adoptTitle(board, title) {
+  board.title = title;
+  showTitle(title);
+  rememberBoard(board.room, { title });
 }
 
 /**

@@ -1,15 +1,15 @@
 // Clearing the board, after a confirmation.
 
+import { confirmed } from "/assets/confirm.js";
 import { isOwner } from "../client/presence.js";
 import { CLEAR_SITES_MAX, keyOf, partsOf } from "../core/operations.js";
 import { groupOf, isPage } from "../geometry/groups.js";
-import { byId, showSheet } from "../page/elements.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 /** A clearing deletes everybody's work, so it is never done by one press. @param {EditorState} editor */
-export function askToClear(editor) {
+export async function askToClear(editor) {
   const { board, stage } = editor;
   const marks = clearable(editor, [...stage.scene.marks()]);
   if (marks.length === 0) return editor.say(whyNothingGoes(editor));
@@ -19,16 +19,12 @@ export function askToClear(editor) {
   if (locked) sentences.push(`That includes ${objects(locked)} locked by other people, or in another browser.`);
   if ([...stage.scene.marks()].filter(isLocked).length > locked) sentences.push(whichLocksStay(editor));
   sentences.push("Undo or History brings the deleted objects back.");
-  byId("clearing-words").textContent = sentences.join(" ");
-  const sheet = showSheet("clearing");
-  byId("clearing-yes").onclick = () => {
-    sheet.close();
-    clear(editor, marks.map(({ operation }) => keyOf(operation)));
-  };
+  if (!(await confirmed("Clear the board?", sentences.join(" "), "Clear the board"))) return;
+  clear(editor, marks.map(({ operation }) => keyOf(operation)));
 }
 
 /** What was seen here goes; what others draw at the same time stays. @param {EditorState} editor @param {string[]} keys of marks that may go */
-function clear(editor, keys) {
+export function clear(editor, keys) {
   const { board } = editor;
   /** @type {Map<string, number>} */
   const seen = new Map();

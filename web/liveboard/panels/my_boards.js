@@ -7,10 +7,10 @@ import { keyIn, signedIn } from "../page/address.js";
 import { addressFor } from "../page/address_key.js";
 import { byId } from "../page/elements.js";
 import { fetchOwnBoards, NOT_KEPT } from "../page/visit.js";
-import { confirmed } from "./confirm.js";
+import { confirmed } from "/assets/confirm.js";
 
 /** @typedef {ReturnType<typeof myBoards>[number]} Known */
-/** The server's answer about one link. @typedef {{state: string, role?: string, title?: string, expires_at?: number | null, boards_expire?: boolean, link: string}} Standing */
+/** The server's answer about one link. @typedef {{state: string, role?: string, title?: string, expires_at?: number | null, boards_expire?: boolean, demo?: boolean, link: string}} Standing */
 
 /** The most links in one request, as the server has it. */
 const LOOKUPS_MAX = 100;
@@ -82,7 +82,8 @@ function show(here, standings) {
 }
 
 /** @param {Standing} standing */
-function expiryOf({ expires_at, boards_expire }) {
+function expiryOf({ expires_at, boards_expire, demo }) {
+  if (demo) return "a demo board, which the host empties after a while";
   if (!expires_at) return "does not expire";
   return `expires ${dayOf(expires_at * 1000)}${boards_expire ? "" : " if it stays empty"}`;
 }

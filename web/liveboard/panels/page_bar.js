@@ -31,7 +31,7 @@ export function pagerOf(app) {
 
 /** A button that shows only an icon. @param {string} label @param {string} path @param {() => unknown} action */
 export function iconButton(label, path, action) {
-  return button(icon(path), action, { class: "tool", "aria-label": label, title: label });
+  return button(icon(path), action, { class: "tool", "aria-label": label, title: label, "data-repeats": true });
 }
 
 /** @param {App} app @param {Pager} pager */

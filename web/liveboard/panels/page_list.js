@@ -42,8 +42,8 @@ class PageList {
   /** The pages that the rows show. @type {Page[]} */
   #listed = [];
   #edits = [
-    button("Move up", () => this.#move(-1)),
-    button("Move down", () => this.#move(1)),
+    button("Move up", () => this.#move(-1), { "data-repeats": true }),
+    button("Move down", () => this.#move(1), { "data-repeats": true }),
     button("Insert blank page", () => this.#insert()),
     button("Delete page", () => this.#delete()),
   ];

@@ -14,8 +14,8 @@ const UNDO_ICON = "M8 5L4 9l4 4M4 9h10a5 5 0 0 1 0 10h-3";
 
 /** `update` shows the present state. @param {EditorState} editor @param {Pager} pager @param {import("./presentation_input.js").Controls} controls */
 export function presentationBar(editor, pager, { turn, end }) {
-  const back = button("Back", () => turn(-1));
-  const next = button("Next", () => turn(1));
+  const back = button("Back", () => turn(-1), { "data-repeats": true });
+  const next = button("Next", () => turn(1), { "data-repeats": true });
   const number = html("b", { id: "presented-number" });
   const name = html("bdi", {});
   const position = html("p", { role: "status" }, number, " ", name);

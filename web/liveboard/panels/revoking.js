@@ -2,7 +2,7 @@
 
 import { html } from "/assets/dom.js";
 import { LINKS } from "../client/my_boards.js";
-import { confirmed } from "./confirm.js";
+import { confirmed } from "/assets/confirm.js";
 
 /** @typedef {typeof LINKS[number]} Link */
 
@@ -24,7 +24,7 @@ export async function askToRevoke(about, link) {
   const outcome = html("p", { class: "small", id: "renew-outcome" }, consequences(about, links));
   const seen = weaker.length ? ` Whoever has it could also see ${named(weaker)}, which Liveboard renews too.` : "";
   const words = `The current ${link} link stops working at once, for everybody who uses it.${seen}`;
-  const isConfirmed = await confirmed(`Revoke the ${link} link?`, words, "Revoke and renew", [outcome]);
+  const isConfirmed = await confirmed(`Revoke the ${link} link?`, words, "Revoke and renew", { more: [outcome] });
   return isConfirmed ? links : [];
 }
 

@@ -263,5 +263,5 @@ function patchesOf(shown, phrase, measure) {
 
 /** @param {string} title @param {string} path @param {() => void} action */
 function tool(title, path, action) {
-  return button(icon(path), action, { class: "tool", title, "aria-label": title });
+  return button(icon(path), action, { class: "tool", title, "aria-label": title, "data-repeats": true });
 }

@@ -7,8 +7,9 @@ import { rememberBoard } from "../client/my_boards.js";
 import { askBoard, keyIn, randomKey, recallBoard, toShare } from "../page/address.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { adoptLinks, recordVisit } from "../page/visit.js";
-import { confirmed } from "./confirm.js";
+import { confirmed } from "/assets/confirm.js";
 import { dayOf } from "./my_boards.js";
+import { offerPassword } from "./owner_password.js";
 import { hideQrCode, showQrCode } from "./qr_code.js";
 import { afterRevoking, askToRevoke } from "./revoking.js";
 
@@ -47,6 +48,7 @@ async function refresh(board) {
       ? "Everybody with the edit link owns this board. Renew the edit link to become its only owner."
       : "Open the owner link on your other devices. Whoever has it can delete the board.";
   byId("owning-link").replaceChildren(about.owned_by === "edit" ? "" : ownedRow(board, about, "owner"));
+  offerPassword(board, about, (step) => act(board, step));
   byId("keep-board-choice").hidden = !about.boards_expire;
   const kept = fieldById("keep-board");
   kept.checked = about.kept;

@@ -192,3 +192,30 @@ async def test_a_past_digest_needs_a_key(postgres_url, redis_url, tmp_path) -> N
         assert (await host.http.get(f"{path}/digests/0", headers=key)).json() == {"rev": 0, "digest": digest}
         assert (await host.http.get(f"{path}/digests/1", headers=key)).status_code == 404
         assert (await host.http.get(f"{path}/digests/0")).status_code == 403
+
+
+async def test_new_password_disconnects_the_clients_of_another_host_and_unlists_the_board(
+    postgres_url, redis_url, tmp_path
+) -> None:
+    async with (
+        open_host(postgres_url, redis_url, tmp_path) as one,
+        open_host(postgres_url, redis_url, tmp_path / "other") as other,
+    ):
+        made = await make(one, access="open", listed=True)
+        room, url = made["room"], f"{ROOMS}/{made['room']}/password"
+
+        async def put(key: str, password: str, shown: str = "") -> int:
+            headers = {"x-liveboard-key": key, "x-liveboard-password": shown, "x-admin-token": ""}
+            return (await one.http.put(url, headers=headers, json={"password": password})).status_code
+
+        assert (await put(made["edit_key"], "sesame"), await put(made["owner_key"], "")) == (403, 422)
+        async with Client().connected(other.url, room) as client:
+            await client.draw()
+            await client.saved()
+            assert await put(made["owner_key"], "sesame") == 204
+            assert (await client.expect(f.Bye)).reason == f.ByeReason.PASSWORD
+        assert (await other.http.get(ROOMS)).json()["rooms"] == []
+        assert (await put(made["owner_key"], "next"), await put(made["owner_key"], "next", "sesame")) == (403, 204)
+        assert (await ask(other, "GET", room, "", password="sesame")).status_code == 403
+        assert (await ask(other, "DELETE", room, made["owner_key"], "/password", "next")).status_code == 204
+        assert (await ask(one, "GET", room, "")).json()["has_password"] is False

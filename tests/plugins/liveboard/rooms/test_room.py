@@ -302,7 +302,7 @@ async def test_proof_holds(host) -> None:
 async def test_each_proof_is_new_and_its_seed_repeats_it(host) -> None:
     async def prove(**body: int) -> dict[str, object]:
         answer = await host.http.post("/api/liveboard/proof", json={"seeds": 2, **body})
-        return answer.raise_for_status().json() | {"elapsed_ms": 0}
+        return answer.raise_for_status().json() | {"elapsed_ms": 0, "sentence": ""}
 
     first = await prove()
     second = await prove()

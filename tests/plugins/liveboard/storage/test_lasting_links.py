@@ -85,3 +85,23 @@ async def test_links_and_owners_outlast_a_dump_without_the_board_and_an_older_da
     backups.restore(night)
     async with running() as host:
         assert (await board.roles(host), backups.rows(owners)) == (before, [("successor",)])
+
+
+async def test_changed_password_outlasts_a_restore_also_on_a_board_that_comes_back(running, backups):
+    async def statuses(host, board):
+        tries = [board.owner | {"x-liveboard-password": password} for password in ("", "old", "new")]
+        return [(await host.http.get(board.path, headers=headers)).status_code for headers in tries]
+
+    async with running() as host:
+        changed, deleted = [await Board.make(host) for _ in range(2)]
+        await host.http.put(f"{changed.path}/password", headers=changed.owner, json={"password": "old"})
+        night = backups.dump()
+        for board in (changed, deleted):
+            headers = board.owner | {"x-liveboard-password": "old"}
+            (
+                await host.http.put(f"{board.path}/password", headers=headers, json={"password": "new"})
+            ).raise_for_status()
+        (await host.http.delete(deleted.path)).raise_for_status()
+    backups.restore(night)
+    async with running() as host:
+        assert [await statuses(host, board) for board in (changed, deleted)] == [[403, 403, 200]] * 2

@@ -17,7 +17,7 @@ import { InkTool } from "../../../../web/liveboard/editor/tools/ink.js";
 import { SelectTool } from "../../../../web/liveboard/editor/tools/select.js";
 import { ShapeTool } from "../../../../web/liveboard/editor/tools/shape.js";
 import { placeAfter, typing } from "../../../../web/liveboard/editor/typing.js";
-import { askToClear } from "../../../../web/liveboard/panels/clear.js";
+import { clear } from "../../../../web/liveboard/panels/clear.js";
 
 const ALIGNED = ["left", "centre", "right", "top", "middle", "bottom"].map((side) => `align-${side}`);
 const STYLES = [{ color: 255 }, { width: 9 }, { fill: 77 }, { letters: 300 }, { dash: 1 }, { heads: 3 }];
@@ -149,9 +149,10 @@ export const COMMANDS = {
   erase: erasing(false),
   "erase a part": erasing(true),
   clear({ editor }) {
-    const yes = Object.assign(document.querySelector("#clearing-yes"), { onclick() {} });
-    askToClear(editor);
-    yes.onclick();
+    clear(
+      editor,
+      [...editor.stage.scene.marks()].map(({ operation }) => keyOf(operation)),
+    );
   },
   link: attaching("link", (_, dice) => ({ url: `https://example.com/${dice.below(9)}` })),
   comment: attaching("comment", (person, dice) => ({ id: `${dice.below(99)}`, person, text: "Why?" })),

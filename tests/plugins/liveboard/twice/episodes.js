@@ -221,14 +221,16 @@ export class Episodes {
     return this.#dice.pick(this.#meaning.things.filter((thing) => thing.kind === kind)).tag;
   }
 
-  /** Comments and votes are no steps of the undo history. */
+  /** Outside the undo history, whose latest step an episode expects to be its own. */
   async #discuss() {
     for (const { tag } of this.#meaning.things.slice(-5).filter(() => this.#dice.below(2))) {
       const person = this.#dice.pick(NAMES);
       const { board } = this.#tabs.get(person);
       const text = `remark ${this.steps.length}`;
-      board.attach([this.#ids.get(tag)], "comment", { id: text, person, text });
-      board.attach([this.#ids.get(tag)], "vote", { poll: "p", person, count: 1 });
+      board.undoHistory.without(() => {
+        board.attach([this.#ids.get(tag)], "comment", { id: text, person, text });
+        board.attach([this.#ids.get(tag)], "vote", { poll: "p", person, count: 1 });
+      });
       this.#meaning.comment(tag, text);
       this.#meaning.vote(tag, person);
       await this.#check(`${person} comments on ${tag}`);
@@ -299,7 +301,9 @@ export class Episodes {
     board.link.setFault("cut", true);
     await this.#restore([NAMES.find((name) => name !== remover)], whole);
     const tag = await this.#add(remover, "note");
-    board.attach([this.#ids.get(tag)], "comment", { id: "away", person: remover, text: "from the train" });
+    board.undoHistory.without(() =>
+      board.attach([this.#ids.get(tag)], "comment", { id: "away", person: remover, text: "from the train" }),
+    );
     this.#meaning.comment(tag, "from the train");
     editor.select([keyOf(this.#ids.get(tag))]);
     board.link.setFault("cut", false);

@@ -252,7 +252,7 @@ export class TextEditor {
     if (loss) {
       this.#open = { mark, shared };
       shared.pause(false);
-      this.#unapplied?.offer({ ...loss, text: "" }, loss.text);
+      this.#unapplied?.applied(loss);
     }
     shared.sync();
   }
