@@ -69,7 +69,7 @@ def test_a_key_is_made_shown_once_and_revoked(open_page: Open, host_url: str) ->
         for name in ("page-key secret made by an administrator", "page-team"):
             row = page.get_by_role("row").filter(has=page.get_by_role("rowheader", name=name, exact=True))
             row.get_by_role("button", name=re.compile("Revoke|Delete")).click()
-            row.get_by_role("button", name="Sure?").click()
+            page.locator("#confirming-yes").click()
             expect(row).to_have_count(0)
 
 
@@ -181,9 +181,10 @@ def test_a_lesson_is_listed_and_forgotten(open_page: Open, host_url: str) -> Non
 
 def test_the_lines_that_add_a_provider_follow_the_form(open_page: Open) -> None:
     page = open_page("/gateway/providers", allowed=("status of 422",)).page
-    form, lines = page.get_by_role("form", name="Add a provider"), page.locator("[data-written] pre")
+    form, lines = page.get_by_role("form", name="Add a provider"), page.locator("[data-written] pre").first
     form.get_by_label("Provider").select_option("groq")
     form.get_by_role("button").click()
+    expect(page.locator("[data-price]")).to_contain_text("groq/")
     expect(lines).to_have_text('[plugins.gateway.providers.groq] api_key = { env = "GROQ_API_KEY" }')
     form.get_by_label("Provider").select_option("another server")
     expect(lines).to_be_hidden()
@@ -205,3 +206,33 @@ def test_a_call_of_a_tool_is_shown_without_tokens(open_page: Open, host_url: str
     row.get_by_role("link").click()
     expect(page.locator(".facts")).to_contain_text(re.compile(r"Tool\s*peer_variable"))
     expect(page.locator(".facts")).not_to_contain_text("Tokens")
+
+
+def test_double_click_revokes_nothing_and_a_revoked_secret_is_withdrawn(open_page: Open) -> None:
+    page = open_page("/gateway/keys").page
+    page.get_by_text("Create a key").click()
+    name = page.locator("#new-key").get_by_label("Name")
+    name.fill("no spaces")
+    assert "letters A to Z" in name.get_attribute("title")
+    name.fill("clicked")
+    page.get_by_role("button", name="Create key").dblclick()
+    expect(page.locator("[data-made] pre")).to_contain_text("sk-quartet-")
+    page.get_by_role("button", name="Revoke clicked").dblclick()
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    page.get_by_role("button", name="Revoke clicked").click()
+    page.get_by_role("button", name="Revoke for good").dblclick()
+    expect(page.locator("[data-saved]")).to_contain_text("Revoked the key clicked.")
+    assert "sk-quartet-" not in page.content()
+
+
+def test_lost_answer_shows_the_new_key_and_the_way_to_a_secret(open_page: Open, host_url: str) -> None:
+    page = open_page("/gateway/keys", allowed=("ERR_FAILED",)).page
+    page.route("**/api/gateway/keys", lambda route: (route.fetch(), route.abort()))
+    page.get_by_text("Create a key").click()
+    page.locator("#new-key").get_by_label("Name").fill("unanswered")
+    page.get_by_role("button", name="Create key").click()
+    expect(page.get_by_role("link", name="unanswered", exact=True)).to_be_visible()
+    page.get_by_role("link", name="Rotate it to get a secret.").click()
+    expect(page.get_by_role("button", name="Rotate key")).to_be_enabled()
+    httpx.delete(f"{host_url}/api/gateway/keys/unanswered", headers=AS_ADMIN).raise_for_status()

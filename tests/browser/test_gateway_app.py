@@ -104,6 +104,7 @@ def rotate_under_load(page, host_url, secret):
             secrets.append(new)
             wait_for_answers()
             page.get_by_role("button", name="End overlap").click()
+            page.get_by_role("button", name="Stop the old secret").click()
             expect(page.get_by_text("Ended the overlap of this key")).to_be_visible()
             wait_for_answers()
         finally:

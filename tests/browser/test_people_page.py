@@ -38,7 +38,7 @@ def test_a_signed_in_administrator_is_asked_and_gets_the_boards(open_page, host_
     page.goto("/team/-/plugins")
     page.get_by_role("link", name="People").click()
     row(page, MARKUP).get_by_role("button").click()
-    expect(page.get_by_role("dialog")).to_contain_text(f"Remove {MARKUP}?")
+    expect(page.get_by_role("dialog")).to_contain_text(f"Remove \u2068{MARKUP}\u2069?")
     assert Axe().violations(page) == []
     page.get_by_role("button", name="Cancel").click()
     expect(row(page, MARKUP).get_by_role("button")).to_be_focused()

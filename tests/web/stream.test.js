@@ -73,6 +73,11 @@ test("an answer that is no problem document is explained by its status", () => {
   assert.equal(explain(new TypeError("x is not a function")).headline, "The page itself failed");
 });
 
+test("a key with a character that no header can hold is refused by that character", async () => {
+  const asked = requestJson("/v1/models", { headers: { authorization: "Bearer sk-…" } });
+  await assert.rejects(asked, (error) => explain(error).detail.includes("“…” (U+2026)"));
+});
+
 /** @type {{url: string, headers: Record<string, string>, signal: AbortSignal}[]} */
 let requests = [];
 /** @type {(() => Response | Promise<Response>)[]} */
@@ -262,5 +267,5 @@ test("only a failure of the network is blamed on the host", async () => {
   const blamed = (/** @type {object} */ options) => requestJson("/x", options).catch((error) => explain(error).headline);
   assert.equal(await blamed({}), "The host does not answer");
   assert.equal(await blamed({ body: { count: 1n } }), "The page itself failed");
-  assert.equal(await blamed({ headers: { name: "€" } }), "The page itself failed");
+  assert.equal(await blamed({ headers: { name: "€" } }), "This cannot be sent");
 });

@@ -1,17 +1,10 @@
 // Asks for the admin token, and trades it for a session. The browser keeps the session's cookie, and never the token.
 
-import { html } from "./dom.js";
+import { html, whileDisabled } from "./dom.js";
+import { wantsAdmin } from "./fetch.js";
 
 export const SIGN_IN = "/-/admin/sign-in";
 const ANSWER_MS = 15_000;
-
-/**
- * Whether an answer asks for the admin token: there was none, or a wrong one.
- * @param {{headers: Headers}} response
- */
-export function wantsAdmin(response) {
-  return response.headers.get("www-authenticate")?.includes('realm="admin"') ?? false;
-}
 
 /**
  * Asks for the token until it is right, or the user gives up.
@@ -24,13 +17,13 @@ export function askForToken() {
   const submit = html("button", { class: "button button-primary" }, "Use token");
   const cancel = html("button", { class: "button", type: "button" }, "Cancel");
   const hint = html("p", { class: "small" }, "This is for administrators. ", html("code", {}, "quartet admin token"), " prints the token.");
-  const form = html("form", { class: "stack" }, html("label", { for: "admin-token" }, "Admin token"), field, note, hint, submit, cancel);
-  const dialog = html("dialog", { class: "token-dialog", "aria-label": "Admin token" }, form);
+  const form = html("form", { class: "stack" }, html("label", { for: "admin-token" }, "Admin token"), field, note, hint, html("p", { class: "dialog-answers" }, submit, cancel));
+  const dialog = html("dialog", { class: "dialog", "aria-label": "Admin token" }, form);
   cancel.addEventListener("click", () => dialog.close());
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     note.textContent = "";
-    note.textContent = await beginSession(field.value.trim());
+    note.textContent = await whileDisabled(submit, () => beginSession(field.value.trim()));
     if (note.textContent === "") dialog.close("signed-in");
     else field.select();
   });

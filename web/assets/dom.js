@@ -102,9 +102,10 @@ export function setDisabled(button, isDisabled) {
 }
 
 /**
- * Switches a button off until its work has ended.
+ * Switches a button off until its work has ended, so that it sends once. For a form's button, that covers Enter in a field.
+ * @template T
  * @param {HTMLButtonElement} button
- * @param {() => Promise<unknown>} work
+ * @param {() => Promise<T>} work
  */
 export function whileDisabled(button, work) {
   setDisabled(button, true);

@@ -1,6 +1,5 @@
 // One way to ask the host for something, and one way to tell a person what went wrong and what to do next.
 
-import { askForToken, wantsAdmin } from "./admin-token.js";
 import { retryAfter_ms } from "./backoff.js";
 import { signedIn, signOut, withPerson } from "./person.js";
 
@@ -20,7 +19,7 @@ export const signIn = { isOut: false, hasEnded: async () => false };
 export class Problem extends Error {
   /**
    * @param {object} about
-   * @param {"http" | "offline" | "timeout" | "garbled"} about.kind
+   * @param {"http" | "offline" | "timeout" | "garbled" | "unsendable"} about.kind
    * @param {number} [about.status]
    * @param {string} [about.title]
    * @param {string} [about.detail]
@@ -122,6 +121,7 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
  * @param {RequestInit} [options]
  */
 export async function reach(url, options = {}) {
+  refuseUnsendable(options.headers ?? {});
   // `fetch` would reject a bad header with the same error as a dead host.
   new Headers(options.headers);
   // After a sign-out, the page that would show an answer is gone.
@@ -133,6 +133,14 @@ export async function reach(url, options = {}) {
   const isRefused = await answer.then(({ status, redirected }) => redirected || status === 401 || status === 403, ({ kind }) => kind === "offline");
   if (isRefused && (await signIn.hasEnded())) throw signedOut();
   return answer;
+}
+
+/** A user's key goes into a header, which holds only Latin-1. @param {HeadersInit} headers */
+function refuseUnsendable(headers) {
+  const [found] = /[^\t -~\xa0-\xff]/u.exec(Object.values(headers).join(" ")) ?? [];
+  if (found === undefined) return;
+  const code = found.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0");
+  throw new Problem({ kind: "unsendable", detail: `A key or another header contains the character “${found}” (U+${code}).` });
 }
 
 /**
@@ -214,6 +222,8 @@ export function explain(error) {
       };
     case "timeout":
       return { headline: "The host took too long", detail: said, next: "It may still be working. Try again, or send a smaller request." };
+    case "unsendable":
+      return { headline: "This cannot be sent", detail: said, next: "No key has that character. Copy the key again." };
     case "garbled":
       return { headline: "The answer cannot be read", detail: said, next: "A proxy may have changed it." };
     default:
@@ -273,4 +283,18 @@ function fieldErrors(errors) {
  */
 function asText(value) {
   return typeof value === "string" ? value : "";
+}
+
+/**
+ * Whether an answer asks for the admin token: there was none, or a wrong one.
+ * @param {{headers: Headers}} response
+ */
+export function wantsAdmin(response) {
+  return response.headers.get("www-authenticate")?.includes('realm="admin"') ?? false;
+}
+
+/** Few pages need the dialog, so it loads on demand. */
+async function askForToken() {
+  const dialog = await import("./admin-token.js");
+  return dialog.askForToken();
 }

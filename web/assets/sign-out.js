@@ -1,6 +1,7 @@
 // What a sign-out does in the browser: it looks for unsent work, ends the person's tabs, and removes their data.
 // Each plugin's `sign_out_script` says what that means for the plugin's own data.
 
+import { confirmed } from "./confirm.js";
 import { reach } from "./fetch.js";
 import { keepInTabOnly, LAST_PERSON, prefixOf, signedIn } from "./person.js";
 import { local, namesIn } from "./storage.js";
@@ -26,8 +27,9 @@ const SCRIPTS_MS = 15_000;
  */
 export async function prepareSignOut(form, tabs) {
   const isUnsent = await hasUnsentWork(signedIn?.id ?? "", tabs).catch(() => true);
-  if (isUnsent && !confirm(form.dataset.question)) return false;
-  const { accountUrl } = form.dataset;
+  const { accountUrl, question = "", cancel } = form.dataset;
+  const action = form.querySelector("button")?.textContent ?? "";
+  if (isUnsent && !(await confirmed(action, question, action, { cancel }))) return false;
   if (accountUrl) {
     // If this fails, the account's session still counts only for this person.
     const signal = AbortSignal.timeout(ANSWER_MS);

@@ -1,8 +1,8 @@
 // A form that sends one operation of the API and shows what came back.
 
-import { askForToken, wantsAdmin } from "/assets/admin-token.js";
+import { askForToken } from "/assets/admin-token.js";
 import { html, one, setDisabled } from "/assets/dom.js";
-import { connectionFailed, explain, reach } from "/assets/fetch.js";
+import { connectionFailed, explain, reach, wantsAdmin } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
 import { needOf, takesKey } from "./access.js";
 import { address, example, resolve } from "./openapi.js";
@@ -100,12 +100,12 @@ function bodyField(api, operation, caller) {
  */
 async function send(operation, inputs, body) {
   const values = Object.fromEntries(inputs.map(({ field }) => [field.name, field.value]));
-  const headers = new Headers(inputs.filter(({ where, field }) => where === "header" && field.value !== "").map(({ field }) => [field.name, field.value]));
-  if (body !== null) headers.set("content-type", "application/json");
+  const headers = Object.fromEntries(inputs.filter(({ where, field }) => where === "header" && field.value !== "").map(({ field }) => [field.name, field.value]));
+  if (body !== null) headers["content-type"] = "application/json";
   const key = inputs.find(({ where }) => where === "key")?.field.value.trim();
   if (key) {
-    headers.set("authorization", `Bearer ${key}`);
-    headers.set("x-api-key", key);
+    headers.authorization = `Bearer ${key}`;
+    headers["x-api-key"] = key;
   }
   const ask = () => reach(address(operation, values), { method: operation.method, headers, body, signal: AbortSignal.timeout(TIMEOUT_MS) });
   let response = await ask();

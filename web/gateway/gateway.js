@@ -15,7 +15,7 @@ import { LanePicture } from "./traffic/lane-picture.js";
 import { GatewayProof } from "./proof/proof.js";
 import { RequestList, ROWS_MAX } from "./traffic/request-list.js";
 import { API } from "./source.js";
-import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js";
+import { isOfProof, merged, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js";
 import { TargetList } from "./traffic/target-list.js";
 import { bytes, linkWords, money, STATE_WORDS } from "./words.js";
 
@@ -37,6 +37,8 @@ const moves = element("event-log", EventLog);
 const breakers = new Map();
 /** @type {import("./status.js").GatewayRequest[]} newest first */
 let latest = [];
+/** Whether requests may have finished while the stream was not there. */
+let isBehind = true;
 const tries = new Tries();
 let pace = new Pace();
 /** @type {import("./source.js").Source} */
@@ -92,13 +94,16 @@ function watch(chosen) {
   pace = new Pace();
   proofRequests = null;
   showRequests([]);
+  isBehind = true;
   stream = new Stream(`${API[source]}/events`, { onEvent: heard, onState: showLink });
 }
 
 /** @param {import("/assets/sse.js").ServerEvent} event */
 function heard({ type, data }) {
   if (type === "stats") showStatus(normal(JSON.parse(data)));
-  if (type === "requests") showRequests([...requestsOf(JSON.parse(data)), ...latest]);
+  // From its first figures on, the stream reports every request.
+  if (type === "stats" && isBehind) void catchUp();
+  if (type === "requests") showRequests(merged(requestsOf(JSON.parse(data)), latest));
   if (type === "steps") {
     const steps = stepsOf(JSON.parse(data));
     picture.hear(steps);
@@ -159,12 +164,13 @@ function showRequests(all) {
 
 /** Fills in what happened while nothing was heard. */
 async function catchUp() {
+  isBehind = false;
   try {
     const asked = source;
     const { data } = await requestJson(`${API[asked]}/stats`);
-    if (asked === source) showRequests(normal(data).latest);
+    if (asked === source) showRequests(merged(latest, normal(data).latest));
   } catch {
-    // The stream brings what comes from now on.
+    isBehind = true;
   }
 }
 
@@ -179,10 +185,8 @@ function noteBreaker({ id, breaker, last_failure }) {
 
 /** @param {import("/assets/stream.js").StreamState} state */
 function showLink(state) {
-  if (stage.dataset.link !== state.name) {
-    if (state.name === "live") void catchUp();
-    else if (state.name !== "stale") picture.clear();
-  }
+  if (state.name !== "live") isBehind = true;
+  if (stage.dataset.link !== state.name && !["live", "stale"].includes(state.name)) picture.clear();
   stage.dataset.link = state.name;
   const words = linkWords(state, Date.now());
   const phase = element("#phase", HTMLElement);

@@ -114,6 +114,19 @@ export function requestsOf(records) {
     .reverse();
 }
 
+/** Clients may send one request id many times. @param {{id?: string, at?: unknown}} request */
+export const keyOf = ({ id, at }) => `${id} ${Number(at)}`;
+
+/**
+ * The stream and the statistics report some of the same requests, and either may be the later one.
+ * @param {...GatewayRequest[]} lists
+ * @returns {GatewayRequest[]} each request once, newest first
+ */
+export function merged(...lists) {
+  const byKey = new Map(lists.flat().map((request) => [keyOf(request), request]));
+  return [...byKey.values()].sort((one, other) => Number(other.at) - Number(one.at));
+}
+
 /**
  * @param {any} batch
  * @returns {import("./traffic/markers.js").Step[]}

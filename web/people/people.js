@@ -2,6 +2,7 @@
 
 import { askForToken } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
+import { confirmed } from "/assets/confirm.js";
 import { html, one, whileDisabled } from "/assets/dom.js";
 import { connectionFailed, Problem, problemFrom, reach, requestJson } from "/assets/fetch.js";
 
@@ -46,11 +47,10 @@ async function enterToken() {
  * @param {string} name
  * @returns {Promise<string | null>} the successor's id, an empty text for none, or null after Cancel
  */
-function askForSuccessor(id, name) {
-  const dialog = one("#content dialog", HTMLDialogElement);
-  const choice = one("select", HTMLSelectElement, dialog);
-  one("[data-name]", HTMLElement, dialog).textContent = name;
-  one("[data-id]", HTMLElement, dialog).textContent = id;
+async function askForSuccessor(id, name) {
+  const more = document.importNode(one("#successor-choice", HTMLTemplateElement).content, true);
+  const choice = one("select", HTMLSelectElement, more);
+  one("[data-id]", HTMLElement, more).textContent = id;
   for (const option of choice.options) {
     // Without a successor, the host takes the signed-in administrator.
     const you = option.dataset.you;
@@ -58,12 +58,11 @@ function askForSuccessor(id, name) {
     option.hidden = option.disabled;
   }
   choice.selectedIndex = [...choice.options].findIndex((option) => !option.disabled);
-  dialog.returnValue = "";
-  dialog.showModal();
-  return new Promise((resolve) => {
-    const answer = () => resolve(dialog.returnValue === "remove" ? choice.value : null);
-    dialog.addEventListener("close", answer, { once: true });
-  });
+  const words =
+    "This ends the person's sessions, and revokes their keys and the owner links of their boards. You cannot undo it.";
+  // The isolate keeps a name in another direction of writing from moving the question mark.
+  const isSure = await confirmed(`Remove \u2068${name}\u2069?`, words, "Remove person", { more: [more] });
+  return isSure ? choice.value : null;
 }
 
 /**

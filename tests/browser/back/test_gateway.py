@@ -184,7 +184,7 @@ def test_the_name_to_erase_is_corrected_after_back(hand, theatre, name):
     hand.do("details:has(#erase) summary", Enter("#erase [name=name]", "mistyped"))
     leave_and_return(hand)
     hand.wait("document.querySelector('#erase [name=name]').value === 'mistyped'")
-    hand.do(Enter("#erase [name=name]", name), "#erase button")
+    hand.do(Enter("#erase [name=name]", name), "#erase button", "#confirming-yes")
     hand.wait_for_text("Erased the customer from 1 line", "[data-saved]")
     assert theatre.http.get(f"{API}/spend", params={"customer": name}).json()["lines"] == []
 
@@ -212,8 +212,8 @@ def test_key_is_paused_rotated_and_revoked_on_its_page(hand, theatre, name):
     hand.wait_for_text("Its old secret works until")
     headers = {"authorization": f"Bearer {hand.text('[data-made] pre')}"}
     leave_and_return(hand)
-    hand.do("[data-action-url$=overlap]")
+    hand.do("[data-action-url$=overlap]", "#confirming-yes")
     hand.wait_for_text("Ended the overlap of this key")
     assert theatre.http.get("/v1/balance", headers=headers).json()["key"]["name"] == name
-    hand.do("[data-delete-url]", "[data-delete-url]")
+    hand.do("[data-step=delete-key]", "#confirming-yes")
     hand.wait_for_text("This key was revoked")

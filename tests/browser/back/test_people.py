@@ -33,13 +33,13 @@ def test_back_offers_no_second_first_account(hand, page):
 
 
 def test_person_is_removed_and_signs_out_after_back(hand, page, site_url):
-    """Forms: people:stack person:sign-out"""
+    """Forms: person:sign-out"""
     for name in ("ben", "cem"):
         httpx.post(f"{site_url}/api/liveboard/rooms", json={}, cookies={"person": name}).raise_for_status()
     sign_in(page, "root")
     hand.visit("/-/people")
     for name in ("ben", "cem"):
-        hand.do(f"[data-remove={name}]", "dialog [value=remove]")
+        hand.do(f"[data-remove={name}]", "#confirming-yes")
         hand.wait_for_text(f"Removed {name.title()}")
         hand.visit("/livez")
         hand.back()

@@ -12,7 +12,7 @@ const GLYPHS = {
 /** @typedef {typeof ORDER[number]} Theme */
 
 class ThemeSwitch extends HTMLElement {
-  #button = button("", () => this.#choose(next(current())), { class: "theme-button" });
+  #button = button("", () => this.#choose(next(current())), { class: "theme-button", "data-repeats": true });
 
   connectedCallback() {
     this.replaceChildren(this.#button);

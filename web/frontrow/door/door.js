@@ -1,5 +1,6 @@
 // The page at the door: choose a performance, scan tickets or search for guests, and see each decision.
 
+import { confirmed } from "/assets/confirm.js";
 import { one, html, write } from "/assets/dom.js";
 import { isStorageBlocked, local } from "/assets/storage.js";
 import { say } from "../sale/words.js";
@@ -210,12 +211,14 @@ async function open(event) {
   showDoor = () => door.show();
   showDoor();
   setInterval(() => choice.holds || door.close(), LOOK_MS);
-  takeOver.addEventListener("click", () => {
+  takeOver.addEventListener("click", async () => {
     const text = say("Continue only if the other phone is off. Tickets that it scanned offline could be used again.");
-    if (!door.link.isKeeperSilent || confirm(text)) door.link.takeOver();
+    if (!door.link.isKeeperSilent || (await isSure(takeOver, text))) door.link.takeOver();
   });
-  one("#stop", HTMLButtonElement).addEventListener("click", () => {
-    if (door.link.state === "offline" && !confirm(say("This phone needs a network to start scanning again."))) return;
+  const stop = one("#stop", HTMLButtonElement);
+  stop.addEventListener("click", async () => {
+    const text = say("This phone needs a network to start scanning again.");
+    if (door.link.state === "offline" && !(await isSure(stop, text))) return;
     choice.leave();
     void door.close();
   });
@@ -318,3 +321,8 @@ async function keepPage() {
 }
 
 void begin();
+
+/** Asks whether to do what a button says. @param {HTMLElement} button @param {string} words */
+function isSure({ textContent: action }, words) {
+  return confirmed(action ?? "", words, action ?? "", { cancel: say("Go back") });
+}

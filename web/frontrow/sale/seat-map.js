@@ -149,7 +149,7 @@ export class SeatMap extends HTMLElement {
 
   #controls() {
     const control = (/** @type {string} */ name, /** @type {string} */ sign, /** @type {() => void} */ act) =>
-      button(sign, act, { class: "map-button", "aria-label": name, title: name });
+      button(sign, act, { class: "map-button", "data-repeats": true, "aria-label": name, title: name });
     const middle = () => ({ x: this.#size.width / 2, y: this.#size.height / 2 });
     return html(
       "div",

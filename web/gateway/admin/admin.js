@@ -2,7 +2,7 @@
 
 import { askForToken } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
-import { html, one } from "/assets/dom.js";
+import { html, one, whileDisabled } from "/assets/dom.js";
 import { Drafts } from "/assets/drafts.js";
 import { connectionFailed, Problem, problemFrom, reach } from "/assets/fetch.js";
 
@@ -85,6 +85,24 @@ export async function attempt(act, place = document) {
     }
     note.scrollIntoView({ block: "nearest" });
   }
+}
+
+/**
+ * Like `attempt`, for the work of a button or of a form's button, which rests meanwhile.
+ * @param {HTMLButtonElement | HTMLFormElement} control
+ * @param {() => Promise<void>} act
+ */
+export function attemptOnce(control, act) {
+  const isForm = control instanceof HTMLFormElement;
+  const button = isForm ? one("button[type=submit]", HTMLButtonElement, control) : control;
+  void whileDisabled(button, () => attempt(act, isForm ? control : document));
+}
+
+/** Says what an action has done. @param {string} words */
+export function tell(words) {
+  const saved = one("[data-saved]", HTMLElement);
+  saved.textContent = words.trim();
+  return saved;
 }
 
 /**

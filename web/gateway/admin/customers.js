@@ -2,7 +2,7 @@
 
 import { one } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
-import { attempt, drafts, show } from "./admin.js";
+import { attemptOnce, drafts, show, tell } from "./admin.js";
 
 /** @typedef {number | string | null} Exception null if the customer has none */
 
@@ -37,23 +37,16 @@ async function change(name, exception) {
     told.set(name, /** @type {Exception} */ (stored));
     tell(
       `Nothing was saved, because this customer's exception is now ${stored ?? "removed"}. Press the button again to replace it.`,
-    );
+    ).focus();
     return null;
   }
-}
-
-/** @param {string} words */
-function tell(words) {
-  const saved = one("[data-saved]", HTMLElement);
-  saved.textContent = words.trim();
-  saved.focus();
 }
 
 /** @param {string} words */
 async function showAgain(words) {
   told.clear();
   await show(location.href);
-  tell(words);
+  tell(words).focus();
 }
 
 /** @param {HTMLFormElement} form */
@@ -78,9 +71,10 @@ document.addEventListener("submit", (event) => {
   const form = event.target;
   if (!(form instanceof HTMLFormElement) || form.id !== "set-exception") return;
   event.preventDefault();
-  void attempt(() => set(form), form);
+  attemptOnce(form, () => set(form));
 });
 document.addEventListener("click", (event) => {
-  const row = event.target instanceof Element ? event.target.closest("[data-remove-exception]")?.closest("tr") : null;
-  if (row) void attempt(() => remove(row));
+  const button = event.target instanceof Element ? event.target.closest("[data-remove-exception]") : null;
+  const row = button?.closest("tr");
+  if (button instanceof HTMLButtonElement && row) attemptOnce(button, () => remove(row));
 });

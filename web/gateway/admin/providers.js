@@ -5,7 +5,7 @@ import "/assets/components/verdict-mark.js";
 import { html, one } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
-import { attempt, listOf, show } from "./admin.js";
+import { attemptOnce, listOf, show, tell } from "./admin.js";
 
 const API = "/api/gateway/providers";
 /** Longer than the gateway waits for a provider. */
@@ -28,9 +28,6 @@ function keysWords({ keys, failed_keys }) {
 
 /** @param {HTMLFormElement} form */
 async function test(form) {
-  // Each test may cost money. A disabled button would lose the keyboard's focus.
-  if (form.ariaBusy === "true") return;
-  form.ariaBusy = "true";
   const shown = one(".tested", HTMLElement, form);
   shown.replaceChildren(verdictLine("running", "Asking the provider …"));
   try {
@@ -50,8 +47,6 @@ async function test(form) {
   } catch (error) {
     shown.replaceChildren();
     throw error;
-  } finally {
-    form.ariaBusy = "false";
   }
 }
 
@@ -64,6 +59,9 @@ async function showLines(form) {
   one("pre", HTMLElement, written).textContent = data.lines;
   one("[data-variable]", HTMLElement, written).textContent = data.key_variable;
   one("[data-needs-key]", HTMLElement, written).hidden = data.key_variable === "";
+  const model = `${name}/${body.models[0] ?? "MODEL"}`;
+  one("[data-price]", HTMLElement, written).textContent =
+    `[plugins.gateway.prices.${JSON.stringify(model)}]\ninput = 1.5\noutput = 6`;
   written.hidden = false;
   written.focus();
 }
@@ -78,6 +76,7 @@ async function forget({ dataset }) {
     if (!(error instanceof Problem && error.status === 404)) throw error;
   }
   await show(location.href);
+  tell("Forgot the lesson.").focus();
 }
 
 /** Shows the fields that the chosen provider needs. */
@@ -112,11 +111,11 @@ document.addEventListener("submit", (event) => {
   const form = event.target;
   if (!(form instanceof HTMLFormElement) || !form.matches("[data-test], [data-lines]")) return;
   event.preventDefault();
-  void attempt(() => (form.dataset.test === undefined ? showLines(form) : test(form)), form);
+  attemptOnce(form, () => (form.dataset.test === undefined ? showLines(form) : test(form)));
 });
 document.addEventListener("click", ({ target }) => {
   const button = target instanceof Element ? target.closest("[data-forget]") : null;
-  if (button instanceof HTMLElement) void attempt(() => forget(button));
+  if (button instanceof HTMLButtonElement) attemptOnce(button, () => forget(button));
 });
 document.addEventListener("input", (event) => {
   if (event.target instanceof Element && event.target.closest("[data-lines]") !== null) fitForm();

@@ -2,6 +2,7 @@
 
 import { html, write } from "../../assets/dom.js";
 import { shortMoment, span, toDate } from "../../assets/format.js";
+import { keyOf } from "../status.js";
 import { outcomeWords, routeWords } from "../words.js";
 
 export const ROWS_MAX = 12;
@@ -17,7 +18,7 @@ export class RequestList {
   constructor(body) {
     this.#body = body;
     for (const time of body.querySelectorAll("time")) stamp(time);
-    for (const row of body.querySelectorAll("tr")) this.#rows.set(row.dataset.request ?? "", row);
+    for (const row of body.querySelectorAll("tr")) this.#rows.set(keyOf({ id: row.dataset.request, at: row.querySelector("time")?.dataset.at }), row);
   }
 
   /**
@@ -26,12 +27,12 @@ export class RequestList {
    */
   show(requests, failedOf) {
     const shown = requests.slice(0, ROWS_MAX);
-    const rows = new Map(shown.map((request) => [request.id, this.#rows.get(request.id) ?? emptyRow(request)]));
+    const rows = new Map(shown.map((request) => [keyOf(request), this.#rows.get(keyOf(request)) ?? emptyRow(request)]));
     for (const [id, row] of this.#rows) if (!rows.has(id)) row.remove();
     this.#rows = rows;
     let place = this.#body.firstElementChild;
     for (const request of shown) {
-      const row = /** @type {HTMLTableRowElement} */ (rows.get(request.id));
+      const row = /** @type {HTMLTableRowElement} */ (rows.get(keyOf(request)));
       fill(row, request, failedOf(request.id));
       if (row === place) place = place.nextElementSibling;
       else this.#body.insertBefore(row, place);
