@@ -627,10 +627,10 @@ class Proof(BaseModel):
     """The answer to `Card.proof_url`, which the card shows. Since plugin API 1.9.
 
     ```python
-    return json_response(Proof(verdict="holds", sentence="Each of 200 jobs ran once.", seed=seed, lost=0))
+    return json_response(Proof(verdict="holds", sentence="Each of 200 jobs ran once.", seed=seed))
     ```
 
-    It is a pydantic model that takes further members, such as `lost`. Subclass it to describe them in `/openapi.json`.
+    It is a pydantic model that keeps further members. Declare them in a subclass, so that `/openapi.json` has them.
     """
 
     model_config = ConfigDict(extra="allow")
@@ -643,7 +643,7 @@ class Proof(BaseModel):
     """The number that decided the proof's random choices. Keep it below 2**53, so that browsers read it exactly."""
     seed_note: str = ""
     """What the seed chose, or how to repeat the run. By default the card shows only the seed."""
-    url: str = Field("", pattern=r"^(/([^/\\].*)?)?$")
+    url: str = Field(default="", pattern=r"^(/([^/\\].*)?)?$")
     """The path of a page of this site with the evidence. The card links to it."""
 
 

@@ -60,7 +60,7 @@ PROBLEM_READ_S: Final = 0.5
 CONTEXTS_MAX: Final = 64
 """The contexts of events' pages that are kept. When there are more, the least recently used is dropped."""
 
-_RECORDING: Final = Path(__file__).parents[2] / "web" / "writing" / "recordings" / "frontrow-strategies.json"
+_RECORDING: Final = Path(__file__).parents[2] / "web/frontrow/article/recordings/frontrow-strategies.json"
 
 
 class SalePages:

@@ -41,7 +41,8 @@ def bounds_of(found):
 
 def test_no_target_of_the_last_release_is_lowered_or_dropped():
     path = code_of(LAST) / REPORTS[1]
-    released = bounds_of(parse_measurements(path.read_text(encoding="utf-8"), path))
+    document = {"systems": {}} | json.loads(path.read_bytes())
+    released = bounds_of(parse_measurements(json.dumps(document), path))
     today = bounds_of(command.reread(recorded()))
     assert released
     assert [figure for figure, bound in released.items() if today.get(figure, 0) < bound] == []

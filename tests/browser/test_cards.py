@@ -69,7 +69,7 @@ def test_button_works_on_a_page_that_was_opened_before_its_system_was_up(
     ):
         page.goto(host.url)
         card = page.locator('proof-card[plugin="frontrow"]')
-        expect(card.get_by_role("button")).to_be_disabled()
+        expect(card).to_contain_text("It is not running now")
         connect()
         card.get_by_role("button").click(timeout=PROOF_TIMEOUT_MS)
         expect(card).to_have_attribute("data-verdict", "holds", timeout=PROOF_TIMEOUT_MS)

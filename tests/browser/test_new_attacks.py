@@ -32,7 +32,7 @@ def test_two_presses_of_a_card_show_two_seeds(open_page: Open, plugin: str) -> N
 @pytest.mark.parametrize("path", ["/raft-lab", "/gateway"])
 def test_proof_on_the_systems_own_page_shows_its_seed(open_page: Open, path: str) -> None:
     page = open_page(path).page
-    result = {"verdict": "holds", "term": None, "seed": 42, "acknowledged_before_kill": 70, "kill_after_ms": 1500}
+    result = {"verdict": "holds", "term": None, "sentence": "It held.", "seed": 42, "seed_note": "Seed 42 chose."}
     page.route(re.compile("/api/(raft/failover|gateway/proof)$"), lambda route: route.fulfill(json=result))
     page.locator("[data-prove]").click()
     assert seed_in(page.locator("[data-sentence]").first) == "42"
@@ -40,7 +40,7 @@ def test_proof_on_the_systems_own_page_shows_its_seed(open_page: Open, path: str
 
 def test_each_search_for_a_bug_begins_at_a_new_seed_and_counts_from_there(open_page: Open) -> None:
     page = open_page("/writing/four-systems").page
-    figure = page.locator("#raft-rules")
+    figure = page.locator("#rule-searches")
     figure.scroll_into_view_if_needed()
     expect(figure).to_have_attribute("data-is", "ready")
     firsts: list[int] = []

@@ -14,12 +14,12 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Browser, Locator, Page, expect
 
-from host.site.writing import ARTICLES
 from tests.admin import sign_in_browser
 from tests.browser.axe import Axe
 from tests.browser.conftest import FRUGAL, NOTHING_AHEAD, TIMEOUT_MS, Visit, watch
 from tests.browser.network import Traffic
 from tests.browser.tour import STOPS, Stop, is_a_real_board, is_in_the_shop, ready
+from tests.host.site.articles import ARTICLES
 
 pytestmark = pytest.mark.browser
 

@@ -12,13 +12,13 @@ import httpx
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
-from host.site.writing import ARTICLES
 from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.admin import sign_in_browser
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
 from tests.browser.tour import ADMIN_TOKEN, STOPS, Stop, ready
 from tests.host.http.server.proxies_kit import nginx_conf
+from tests.host.site.articles import PUBLISHED
 from tests.needs import needed
 from tests.ports import free_port
 
@@ -119,7 +119,7 @@ def test_each_page_works_below_a_path(context: BrowserContext, site: Site, stop:
     assert [fault for fault in visit.faults if not any(part in fault for part in allowed)] == []
 
 
-@pytest.mark.parametrize("slug", [article.slug for article in ARTICLES if article.voice])
+@pytest.mark.parametrize("slug", [each.article.slug for each in PUBLISHED if each.plugin])
 def test_each_figure_runs_below_a_path(context: BrowserContext, site: Site, slug: str) -> None:
     visit = visit_to(context, f"{site.below}/writing/{slug}")
     figures = visit.page.locator(".interactive").all()

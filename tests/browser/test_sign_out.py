@@ -57,8 +57,10 @@ def enter(page, address):
     return page
 
 
-def sign_out(page):
+def sign_out(page, *, is_asked=False):
     page.get_by_role("button", name="Sign out").click()
+    if is_asked:
+        page.locator("#confirming-yes").click()
     expect(page.locator("#signing-out")).to_be_visible()
     # The page clears the browser, and has no provider to go on to.
     wait_until(page, "() => localStorage.getItem('quartet-person') === null")
@@ -194,13 +196,11 @@ def test_sign_out_asks_about_unsent_strokes_and_only_their_person_sends_them(ope
     wait_until(unconnected, HAS_STORED, '"person":"eve"')
     unconnected.close()
     page.reload()
-    with page.expect_event("dialog") as asked:
-        page.once("dialog", lambda dialog: dialog.dismiss())
-        page.get_by_role("button", name="Sign out").click()
-    assert "have not reached the host" in asked.value.message
+    page.get_by_role("button", name="Sign out").click()
+    expect(page.get_by_role("dialog")).to_contain_text("have not reached the host")
+    page.get_by_role("button", name="Cancel").click()
     expect(page).to_have_url("/team/")
-    page.once("dialog", lambda dialog: dialog.accept())
-    sign_out(page)
+    sign_out(page, is_asked=True)
 
     sign_in(page, "fay")
     assert settle(enter(page, made["edit_url"])) == 0
@@ -215,9 +215,8 @@ def test_sign_out_asks_about_work_that_only_another_tab_has(open_page):
     other = page.context.new_page()
     other.goto("/team/")
     other.evaluate("addEventListener('beforeunload', (event) => event.preventDefault())")
-    with page.expect_event("dialog"):
-        page.once("dialog", lambda dialog: dialog.dismiss())
-        page.get_by_role("button", name="Sign out").click()
+    page.get_by_role("button", name="Sign out").click()
+    page.get_by_role("button", name="Cancel").click()
     expect(other.get_by_role("button", name="Sign out")).to_be_visible()
 
 
@@ -228,9 +227,7 @@ def test_the_door_keeps_unsent_scans_and_forgets_its_guests(open_page):
       localStorage.setItem("frontrow:door:7", JSON.stringify({ untold: [{ code: "an-unsent-scan", at: 1 }] }));
       localStorage.setItem("frontrow:door:7:list", JSON.stringify({ tickets: [["code", "A 1", "A guest"]] }));
     }""")
-    with page.expect_event("dialog"):
-        page.once("dialog", lambda dialog: dialog.accept())
-        sign_out(page)
+    sign_out(page, is_asked=True)
     stored = page.evaluate(EVERYTHING_STORED)
     assert "an-unsent-scan" in stored
     assert "A guest" not in stored

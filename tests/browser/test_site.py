@@ -187,8 +187,9 @@ def test_plugin_that_is_off_or_down_says_so_and_how_to_turn_it_on(browser: Brows
         down = page.locator('proof-card[plugin="frontrow"]')
         expect(down.locator("[data-down]")).to_contain_text("It is not running now")
         expect(down.locator("[data-down-reason]")).to_contain_text("postgres")
-        expect(down.get_by_role("button")).to_be_disabled()
-        page.goto("/writing/raft-from-scratch")
+        expect(down.get_by_role("button")).to_have_count(0)
+        assert page.goto("/writing/raft-from-scratch").status == 404
+        page.goto("/writing/four-systems")
         off = page.locator('proof-card[plugin="raft"]')
         expect(off.locator(".card-off")).to_have_text("This host does not run this system.")
         expect(off.get_by_role("button")).to_have_count(0)

@@ -82,7 +82,7 @@ def test_new_host_fills_the_map_and_every_card(browser, tmp_path, postgres_url, 
                 expect(page.locator(f"live-number[label='{label}'] .live-value").first).to_have_text(
                     re.compile("^[1-9]")
                 )
-            expect(page.locator(".map-number").last).to_have_text("0 requests failed before the first token")
+            expect(page.locator(".map-number").nth(1)).to_have_text("0 requests failed before the first token")
             page.route("**/api/raft/failover", lambda route: route.fulfill(json={"verdict": "unknown", "lost": 0}))
             page.locator("[plugin=raft] [data-prove]").click()
             expect(page.locator("[data-proved=raft]")).to_have_text("–")

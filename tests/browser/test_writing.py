@@ -3,8 +3,8 @@
 import pytest
 from playwright.sync_api import Page, Route, expect
 
-from host.site.writing import ARTICLES
 from tests.browser.conftest import Open
+from tests.host.site.articles import ARTICLES
 
 pytestmark = pytest.mark.browser
 
@@ -51,9 +51,9 @@ def demonstration(open_page: Open, slug: str, demo: str) -> Page:
 
 
 def test_demonstrations_run_in_place(open_page: Open) -> None:
-    page = demonstration(open_page, "llm-gateway", "cache")
+    page = demonstration(open_page, "llm-gateway", "ask")
     page.get_by_role("button", name="Ask", exact=True).click()
-    rows = page.locator('[data-demo="cache"] tbody tr')
+    rows = page.locator('[data-demo="ask"] tbody tr')
     expect(rows).to_have_count(4)
     expect(rows.nth(0)).to_contain_text("miss")
     expect(rows.nth(1)).to_contain_text("hit")

@@ -3,9 +3,9 @@
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from host.site.writing import ARTICLES
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
+from tests.host.site.articles import ARTICLES
 
 pytestmark = pytest.mark.browser
 ARTICLE = "/writing/frontrow-no-double-booking"

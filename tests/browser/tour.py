@@ -13,8 +13,8 @@ from uuid import uuid4
 import httpx
 from playwright.sync_api import Locator, Page, expect
 
-from host.site.writing import ARTICLES
 from tests.admin import TOKEN as ADMIN_TOKEN
+from tests.host.site.articles import ARTICLES
 
 PROOF_TIMEOUT_MS = 60_000
 PROOF_TRIES = 20
@@ -216,9 +216,19 @@ def _door_list(url: str) -> str:
     return f"/frontrow/door/lists/{event(url, THEATRE)['id']}"
 
 
+def _make_key(url: str) -> dict[str, Any]:
+    return _post(url, "/api/gateway/keys", {"name": f"tour-{uuid4().hex[:8]}"})
+
+
+def _chat(url: str, model: str) -> None:
+    headers = {"authorization": f"Bearer {_make_key(url)['key']}"}
+    body = {"model": model, "messages": [{"role": "user", "content": "Hello"}]}
+    httpx.post(f"{url}/v1/chat/completions", json=body, headers=headers, timeout=60).raise_for_status()
+
+
 def _request(url: str) -> str:
     """A request in the gateway's log, which is written a moment after the answer."""
-    _post(url, "/v1/chat/completions", {"model": "demo", "messages": [{"role": "user", "content": "Hello"}]})
+    _chat(url, "demo")
     log, headers = f"{url}/api/gateway/requests", {"authorization": f"Bearer {ADMIN_TOKEN}"}
     patience_s = time.monotonic() + SAMPLES_TIMEOUT_S
     while not (found := httpx.get(log, headers=headers, timeout=60).raise_for_status().json()["requests"]):
@@ -227,9 +237,13 @@ def _request(url: str) -> str:
     return f"/gateway/requests/{found[0]['number']}"
 
 
+def _key(url: str) -> str:
+    return f"/gateway/keys/{_make_key(url)['name']}"
+
+
 def _spend(url: str) -> str:
     for model in ("simulated/story", "simulated-b/echo"):
-        _post(url, "/v1/chat/completions", {"model": model, "messages": [{"role": "user", "content": "Hello"}]})
+        _chat(url, model)
     return "/gateway/spend"
 
 
@@ -254,6 +268,8 @@ STOPS = (
     Stop("liveboard-room", "/liveboard/{room}", _always("/liveboard/tour")),
     Stop("gateway", "/gateway", use=gateway_at_work),
     Stop("gateway-keys", "/gateway/keys"),
+    Stop("gateway-key", "/gateway/keys/{name}", _key),
+    Stop("gateway-customers", "/gateway/keys/{name}/customers", lambda url: f"{_key(url)}/customers"),
     Stop("gateway-spend", "/gateway/spend", _spend),
     Stop("gateway-providers", "/gateway/providers"),
     Stop("gateway-requests", "/gateway/requests"),
@@ -263,7 +279,7 @@ STOPS = (
         Stop(
             f"writing-{article.slug}",
             f"/writing/{article.slug}",
-            use=prove_own if article.voice else _nothing,
+            use=prove_own if article.folder.name == "article" else _nothing,
             refusals=WITHOUT_LEADER,
         )
         for article in ARTICLES

@@ -20,6 +20,8 @@ GET /-/person
 GET /-/plugins
 GET /-/plugins.json
 GET /-/sign-out
+GET /-/sign-out/scripts
+GET /-/sign-out/scripts/{plugin}
 GET /api/frontrow/chaos
 GET /api/frontrow/check_run.py
 GET /api/frontrow/comparisons
@@ -198,6 +200,7 @@ GET /api/frontrow/orders/{order_id}/tickets.pdf
 DELETE /api/liveboard/rooms/{room}
 DELETE /api/liveboard/rooms/{room}/history
 DELETE /api/liveboard/rooms/{room}/kept
+DELETE /api/liveboard/rooms/{room}/password
 GET /api/liveboard/rooms/{room}
 GET /api/liveboard/rooms/{room}/archive/{rev}
 GET /api/liveboard/rooms/{room}/certificate
@@ -220,6 +223,7 @@ POST /api/liveboard/rooms/{room}/links/{link}
 POST /api/liveboard/rooms/{room}/owners
 POST /api/liveboard/rooms/{room}/qr-code
 PUT /api/liveboard/rooms/{room}/kept
+PUT /api/liveboard/rooms/{room}/password
 WEBSOCKET /api/liveboard/rooms/{room}/socket
 """
 """For whoever knows a secret: the token of a hold, the id of an order, the key of a board.
@@ -309,6 +313,8 @@ WITHOUT_PERSON: Final = """
 GET /-/admin/sign-in
 GET /-/person
 GET /-/sign-out
+GET /-/sign-out/scripts
+GET /-/sign-out/scripts/{plugin}
 GET /health/liveliness
 GET /health/liveness
 GET /health/readiness

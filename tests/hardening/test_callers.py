@@ -24,6 +24,7 @@ from tests.hardening.conftest import PLUGINS
 from tests.host.http.serving import UPGRADE, Peer
 from tests.host.services.proxy import open_proxy
 from tests.host.sign_in.kit import proxy_sets, signed_in
+from tests.host.site.articles import ARTICLES
 from tests.plugins.liveboard.conftest import Client
 
 TOKEN = "an-admin-token-that-nobody-guesses"
@@ -95,6 +96,8 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
         for route in unit.routes
         if isinstance(route, Page)
     }
+    writing = ("/writing", "/writing/source/{path:path}", *(article.path for article in ARTICLES))
+    pages |= {("GET", path) for path in writing}
     assert len(set(listed)) == len(listed)
     # The files of a page are for those who may see it.
     served = {(method, path) for method, path in recorded if not path.endswith("/{file:path}")}

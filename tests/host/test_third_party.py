@@ -112,7 +112,7 @@ def test_new_plugin_passes_its_own_tests_and_the_hosts_check(scratch: Scratch) -
     configure(scratch)
     tests = scratch.pytest(scratch.folder / "tide")
     assert tests.returncode == 0, tests.stdout + tests.stderr
-    assert "5 passed" in tests.stdout
+    assert "7 passed" in tests.stdout
     check = scratch.quartet("plugins", "check", "tide", "--json", "--config", str(scratch.config))
     assert check.returncode == 0, check.stdout + check.stderr
     assert json.loads(check.stdout)["ok"] is True

@@ -50,12 +50,12 @@ def test_tutorial_works_as_it_stands(tmp_path: Path) -> None:
     scratch.install(folder)
     tests = scratch.pytest(folder)
     assert tests.returncode == 0, tests.stdout + tests.stderr
-    assert "Six tests pass" in tutorial
-    assert f"{6 + len(shown_tests)} passed" in tests.stdout
+    assert "Eight tests pass" in tutorial
+    assert f"{8 + len(shown_tests)} passed" in tests.stdout
     shown = re.findall(r"^    (✓ .*)$", tutorial, re.MULTILINE)
     scratch.config.write_text("[plugins.tide]\nenabled = true\n")
     check = scratch.quartet("plugins", "check", "tide", "--config", str(scratch.config))
     assert check.stdout.splitlines() == shown
     wrote = re.findall(r"^      wrote tide/(.*)$", tutorial, re.MULTILINE)
     assert all((folder / name).is_file() for name in wrote)
-    assert len(wrote) == 9
+    assert len(wrote) == 11

@@ -179,7 +179,8 @@ class Pages:
         except HttpProblem as problem:
             if problem.status != 401:
                 raise
-            raise HttpProblem(401, problem.detail, headers=problem.headers, type="admin-needed") from None
+            detail = "this page is for administrators; send the admin token, or sign in"
+            raise HttpProblem(401, detail, headers=problem.headers, type="admin-needed") from None
 
     def _about_page(self, request: Request, title: str) -> dict[str, Any]:
         origin = _origin(request)

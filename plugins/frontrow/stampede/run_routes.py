@@ -20,7 +20,7 @@ from host.api import (
 )
 from plugins.frontrow.stampede import check_run
 from plugins.frontrow.stampede.demo.service import Demos
-from plugins.frontrow.stampede.models import RunResult, RunsQuery, RunStarted, StampedeRequest
+from plugins.frontrow.stampede.models import RunsQuery, RunStarted, StampedeRequest
 from plugins.frontrow.stampede.proof import StampedeResult, proof_of
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import LiveRun, RunService, document_of
@@ -113,9 +113,10 @@ class RunRoutes:
         following = f"{RUNS}?limit={query.limit}&before={runs[-1]['run_id']}" if len(runs) == query.limit else None
         return json_response({"runs": runs, "next": following})
 
-    @Operation("GET", f"{RUNS}/{{run_id}}", "A run", responses={200: RunResult, 404: _NO_RUN, 503: _AWAY})
+    @Operation("GET", f"{RUNS}/{{run_id}}", "A run", responses={200: StampedeResult, 404: _NO_RUN, 503: _AWAY})
     async def run(self, request: Request) -> Response:
-        return json_response(await self._find(request.params["run_id"]))
+        run = await self._find(request.params["run_id"])
+        return json_response(proof_of(run))
 
     @Operation(
         "GET",

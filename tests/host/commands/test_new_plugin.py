@@ -45,8 +45,8 @@ def test_new_plugin_is_a_complete_distribution(folder: Path) -> None:
         ".gitignore",
         "README.md",
         "pyproject.toml",
-        *(f"quartet_weather_feed/{name}.py" for name in ("__init__", "config", "pulse", "routes")),
-        *(f"tests/{name}.py" for name in ("test_plugin", "test_pulse")),
+        *(f"quartet_weather_feed/{name}.py" for name in ("__init__", "config", "proof", "pulse", "routes")),
+        *(f"tests/{name}.py" for name in ("test_plugin", "test_proof", "test_pulse")),
     }
     project = tomllib.loads((folder / "pyproject.toml").read_text())["project"]
     assert project["name"] == "quartet-weather-feed"
@@ -140,7 +140,7 @@ def test_install_of_a_folder_says_how_to_enable_its_plugin(tmp_path: Path, monke
 def test_new_plugin_says_what_to_do_next(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["new-plugin", "weather", "--into", str(tmp_path)]) == 0
     output = capsys.readouterr().out
-    assert f"pip install -e {tmp_path / 'weather'}" in output
+    assert f"quartet plugins install {tmp_path / 'weather'}" in output
     assert "[plugins.weather]\n  enabled = true" in output
 
 

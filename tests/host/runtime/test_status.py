@@ -65,7 +65,7 @@ async def test_a_plugin_that_is_down_keeps_its_page_and_card_and_shows_no_figure
         services = RunSettings(services=frozenset({"redis"}))
         supervisor.add(shop, SupervisedConfig(run=services, on_failure="stop"))
         await supervisor.wait_settled()
-        page = {"path": "/shop", "title": "Shop", "plugin": "shop"}
+        page = {"path": "/shop", "title": "Shop", "plugin": "shop", "admin": False}
         assert site.for_pages()["pages"] == [page]
         assert [len(card["figures"]) for card in (await site.overview())["cards"]] == [1]
         assert site.plugins()[0]["services"] == ["redis"]

@@ -20,7 +20,7 @@ def web(tmp_path: Path) -> Path:
     """The site's folder, as far as this page needs it, without measurements."""
     (tmp_path / "benchmarks").mkdir()
     parts = ("layout.html", "link_preview.html", "old_browser.html", "person.html", "sign_in_ended_notice.html")
-    for name in (*parts, "benchmarks/index.html"):
+    for name in (*parts, "voice.html", "benchmarks/index.html"):
         shutil.copy(WEB / name, tmp_path / name)
     return tmp_path
 

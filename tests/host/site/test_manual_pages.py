@@ -43,9 +43,9 @@ def test_every_file_of_the_manual_is_a_page(http):
 
 
 def test_header_and_articles_link_to_the_manual(http):
-    article = http.get("/writing/raft-from-scratch", headers=BROWSER).text
+    article = http.get("/writing/trio-host", headers=BROWSER).text
     assert 'href="/-/manual"' in article
-    assert 'href="/-/manual/raft/library"' in article
+    assert 'class="cite" href="/-/manual/' in article
 
 
 def test_each_system_has_a_start_tasks_and_a_reference_in_the_sidebar(http):
@@ -150,7 +150,7 @@ def test_operator_can_switch_the_manual_off(tmp_path):
         host_process({}, data_dir=tmp_path, sets=("site.manual=false",)) as host,
         httpx.Client(base_url=host.url, headers=BROWSER) as http,
     ):
-        for page in ("/", "/writing/raft-from-scratch", "/benchmarks"):
+        for page in ("/", "/writing/trio-host", "/benchmarks"):
             assert 'href="/-/manual' not in http.get(page).raise_for_status().text
         for address in ("", "/raft/etcd", "/search?q=port", "/pictures/frontrow.webp", "/files/deploy/alerts.yml"):
             answer = http.get(f"/-/manual{address}")

@@ -25,7 +25,7 @@ async def test_overview_links_only_what_the_host_serves(plugins, manual, expecte
         overview = await host.http.get("/")
         main = overview.text.partition("<main")[2]
         assert {path for path in (SHOP, ETCD, MANUAL) if f'href="{path}"' in main} == expected
-        assert ('id="uses"' in main) == bool(expected)
+        assert ('aria-labelledby="uses" data-of-card="">' in main) == bool(expected)
         assert ("An etcd store" in main) == ("raft" in plugins)
         for path in expected:
             assert (await host.http.get(path)).status_code == 200

@@ -5,7 +5,7 @@ import pytest
 from host.site.start_page import only_system
 from host.testing import running_host
 
-PAGE = {"plugin": "tide", "path": "/tide"}
+PAGE = {"plugin": "tide", "path": "/tide", "admin": False}
 CARD = {"plugin": "tide", "href": "/tide", "proof_url": ""}
 
 
@@ -14,6 +14,7 @@ CARD = {"plugin": "tide", "href": "/tide", "proof_url": ""}
     [
         pytest.param({}, [], [PAGE], "/tide", id="no card"),
         pytest.param({}, [CARD], [], None, id="no page"),
+        pytest.param({}, [CARD], [PAGE | {"admin": True}], None, id="page for administrators"),
         pytest.param({}, [CARD], [PAGE | {"path": "/tide/{day}"}], None, id="page with a parameter"),
         pytest.param({}, [CARD | {"href": "/tide/today"}], [PAGE], "/tide/today", id="card chooses"),
         pytest.param({}, [CARD | {"href": "/"}], [PAGE], "/tide", id="no loop"),

@@ -13,6 +13,7 @@ async def test_stampede_answers_with_its_result_and_keeps_it(client):
     assert answer.status_code == 200
     result = answer.json()
     assert (result["booked"], result["rejected"], result["oversold"], result["verdict"]) == (2, 98, 0, "holds")
+    assert result["sentence"].startswith("2 booked, 98 rejected, 0 oversold, in ")
     assert (await client.get(f"/api/frontrow/runs/{result['run_id']}")).json() == result
     history = await client.get(f"/api/frontrow/runs/{result['run_id']}/history")
     assert history.headers["content-type"] == "application/gzip"
