@@ -101,13 +101,15 @@ from host.base.truth_values import refuse_truth_value as refuse_truth_value
 from host.base.units import Duration as Duration
 from host.base.units import Retention as Retention
 from host.base.units import Size as Size
+from host.cards import Card as Card
+from host.cards import Figure as Figure
+from host.cards import Proof as Proof
+from host.cards import RealUse as RealUse
 from host.context import Metrics as Metrics
 from host.context import PluginContext as PluginContext
 from host.descriptors import Article as Article
 from host.descriptors import ASGIApp as ASGIApp
-from host.descriptors import Card as Card
 from host.descriptors import Command as Command
-from host.descriptors import Figure as Figure
 from host.descriptors import HealthCheck as HealthCheck
 from host.descriptors import LastingFact as LastingFact
 from host.descriptors import Message as Message
@@ -116,9 +118,7 @@ from host.descriptors import Mount as Mount
 from host.descriptors import Operation as Operation
 from host.descriptors import Page as Page
 from host.descriptors import PluginInfo as PluginInfo
-from host.descriptors import Proof as Proof
 from host.descriptors import RateLimit as RateLimit
-from host.descriptors import RealUse as RealUse
 from host.descriptors import Receive as Receive
 from host.descriptors import RedisRights as RedisRights
 from host.descriptors import Scope as Scope

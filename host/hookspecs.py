@@ -15,7 +15,8 @@ import pluggy
 from host.asgi import Request
 from host.base.belongings import Belongings
 from host.base.person import Person
-from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, PluginInfo, Task
+from host.cards import Card
+from host.descriptors import Command, HealthCheck, Metric, Mount, Page, PluginInfo, Task
 
 if TYPE_CHECKING:
     from host.context import PluginContext

@@ -12,8 +12,9 @@ import structlog
 import trio
 
 from host.base.errors import PluginError
+from host.cards import Card
 from host.context import Lent, PluginContext
-from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, Task
+from host.descriptors import Command, HealthCheck, Metric, Mount, Page, Task
 from host.http.client.proxies import open_outbound_client
 from host.http.event_sockets import event_sockets
 from host.http.guards.administrator import AdminGuard

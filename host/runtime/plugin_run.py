@@ -28,8 +28,9 @@ from host.base.other_workers import Siblings
 from host.base.remarks import Source
 from host.base.running_plugin import RUNNING_PLUGIN, separate_threads
 from host.base.ticks import next_tick
+from host.cards import Card
 from host.context import Lent, PluginContext
-from host.descriptors import Card, HealthCheck, Mount, Page, Scope, Service, Task
+from host.descriptors import HealthCheck, Mount, Page, Scope, Service, Task
 from host.loader.discovery import LoadedPlugin
 from host.runtime.removals import Removals
 from host.runtime.service_checks import trouble_of, with_services

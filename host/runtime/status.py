@@ -14,7 +14,8 @@ import trio
 
 from host.base.crashes import crash_in, first_line
 from host.base.errors import PluginError
-from host.descriptors import Card, Figure, Mount
+from host.cards import Card, Figure
+from host.descriptors import Mount
 from host.loader.discovery import Candidate, LoadedPlugin
 from host.runtime.supervisor import UP, PluginState, Supervised, Supervisor
 

@@ -24,8 +24,9 @@ from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.extensions import Extensions
 from host.base.redaction import server_in
 from host.base.restart_policy import SERVICE_BACKOFF_MAX_S, RestartSchedule, backoff_s
+from host.cards import Card
 from host.context import Lent
-from host.descriptors import Card, Mount, Page
+from host.descriptors import Mount, Page
 from host.loader.discovery import LoadedPlugin
 from host.runtime.plugin_run import HostServices, PluginRun, RunSettings
 from host.runtime.removals import Removals

@@ -9,7 +9,8 @@ import structlog
 import trio
 
 from host.base.crashes import first_line
-from host.descriptors import ASGIApp, Card, Receive, Scope, Send
+from host.cards import Card
+from host.descriptors import ASGIApp, Receive, Scope, Send
 from host.http.guards.administrator import FROM_HOST
 from host.runtime.status import Site
 from host.runtime.supervisor import UP
