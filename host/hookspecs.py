@@ -30,8 +30,6 @@ hookimpl = pluggy.HookimplMarker("quartet")
 Hooks are synchronous and do no I/O. They return objects such as `Mount` and `Task`, which hold your async functions.
 The host refuses to load a plugin with a hook that is misspelt, asynchronous or not marked.
 """
-plugin_hookspec = hookspec(firstresult=True)
-"""`host.api.hookspec`: marks a hook that a plugin declares. Each implementation returns one object."""
 
 
 @hookspec(firstresult=True)

@@ -142,8 +142,8 @@ async def running_host(
     if is_windows():
         raise HostError(WINDOWS_REFUSAL)
     from host.application import Application, Options
+    from host.base.tls.https import https_context
     from host.config.loading import load_settings
-    from host.http.client.tls import https_context
 
     config = _write_config(data_dir, plugins, postgres_url, redis_url)
     application = Application(

@@ -29,6 +29,7 @@ from host import hookspecs
 from host.api import API_VERSION
 from host.base.crashes import crash_in, message_of
 from host.base.errors import PluginError
+from host.base.lazy import HOOK_PREFIX
 from host.base.single_file import name_files
 from host.descriptors import Command, PluginInfo, Service
 from host.loader.extension_checks import mistake_in
@@ -41,7 +42,6 @@ ENTRY_POINT_GROUP = "quartet.plugins"
 HOST_DISTRIBUTION = "quartet-host"
 
 _NAME = re.compile(r"[a-z][a-z0-9_]*")
-_HOOK_PREFIX = "quartet_"
 _BORROWED_HOOKS = ("quartet_person", "quartet_belongings")
 
 
@@ -225,7 +225,7 @@ def load(candidate: Candidate, others: Mapping[str, Candidate] | None = None) ->
     for hook in plugin.hooks:
         if hook not in known:
             near = suggestion(hook, known)
-            owners = [name for name in others or () if hook.startswith(f"{_HOOK_PREFIX}{name}_")]
+            owners = [name for name in others or () if hook.startswith(f"{HOOK_PREFIX}{name}_")]
             missing = [name for name in owners if name not in plugin.info.extends]
             hint = f'add extends=("{missing[0]}",) to its PluginInfo' if missing else ""
             reason = f"there is no hook {hook!r}{'' if hint else near}"
@@ -251,7 +251,7 @@ def _declared_in(specs: object) -> list[str]:
 
 
 def _check_specs(candidate: Candidate, specs: object) -> None:
-    prefix = f"{_HOOK_PREFIX}{candidate.name}_"
+    prefix = f"{HOOK_PREFIX}{candidate.name}_"
     for name in _declared_in(specs):
         spec = getattr(specs, name)
         arguments = set(spec.__code__.co_varnames[: spec.__code__.co_argcount]) - {"self"}
@@ -351,7 +351,7 @@ def _entry_order(entry: EntryPoint) -> tuple[str, str]:
 
 
 def _hook_names() -> list[str]:
-    return [name for name in vars(hookspecs) if name.startswith(_HOOK_PREFIX)]
+    return [name for name in vars(hookspecs) if name.startswith(HOOK_PREFIX)]
 
 
 def _plugin_error(candidate: Candidate, phase: str, error: BaseException, hint: str = "") -> PluginError:
@@ -402,7 +402,9 @@ def _check_api(candidate: Candidate, requires_api: str) -> None:
 
 def _import(candidate: Candidate) -> ModuleType:
     try:
-        return importlib.import_module(candidate.module)
+        module = importlib.import_module(candidate.module)
+        # A package with `lazy_hooks` imports the rest of the plugin now.
+        dir(module)
     except BaseException as error:
         # SystemExit too: a script mistaken for a plugin must not end the host.
         if crash_in(error)[0] is None:
@@ -418,6 +420,7 @@ def _import(candidate: Candidate) -> ModuleType:
             if (candidate.file.parent / f"{error.name}.py").is_file():
                 hint = f"for several files, let `file` name an __init__.py, and write `from . import {error.name}`"
         raise _plugin_error(candidate, "import", error, hint) from error
+    return module
 
 
 def _check_hooks(candidate: Candidate, module: ModuleType) -> None:
@@ -427,9 +430,9 @@ def _check_hooks(candidate: Candidate, module: ModuleType) -> None:
         if not inspect.isroutine(value):
             continue
         marked = hasattr(value, "quartet_impl")
-        own = getattr(value, "__module__", "") == module.__name__
+        own = getattr(value, "__module__", "") in (module.__name__, f"{module.__name__}.hooks")
         reason = ""
-        if not marked and own and name.startswith(_HOOK_PREFIX):
+        if not marked and own and name.startswith(HOOK_PREFIX):
             reason = f"{name} is not marked with @hookimpl"
         elif marked and name not in known and name.count("_") < 2:
             # A longer name may belong to another plugin's hook, which `load` checks.

@@ -13,7 +13,7 @@ from tests.manual.generated.plugin_api_parts.source import find, members_of
 from tests.manual.generated.plugin_api_parts.topics import FOR_BUILT_IN_PLUGINS, HIDDEN_MEMBERS, MADE_BY_QUARTET, TOPICS
 from tests.manual.pages import blocks, read
 
-NOT_OURS = {"TYPE_CHECKING", "Any", "import_module"}
+NOT_OURS = {"TYPE_CHECKING"}
 SHOWN = {definition.name: definition for topic in TOPICS for definition in definitions_of(topic)}
 
 
@@ -22,7 +22,7 @@ def names_shown_of(module: str) -> list[str]:
 
 
 def test_every_name_of_the_api_is_on_exactly_one_page() -> None:
-    names = {name for name in [*vars(api), *api._LATE] if name.isidentifier() and not name.startswith("_")}
+    names = {name for name in dir(api) if name.isidentifier() and not name.startswith("_")}
     assert names_shown_of("host.api") == sorted(names - NOT_OURS - FOR_BUILT_IN_PLUGINS)
 
 

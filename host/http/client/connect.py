@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 import httpx
 import trio
 
+from host.base.tls.https import https_context
 from host.http.client.plain_wire import LOST, PlainWire, reason_of
-from host.http.client.tls import https_context
 from host.http.client.watched_tls_wire import WatchedTlsWire
 from host.http.watched_socket import SocketWatch
 

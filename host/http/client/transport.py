@@ -22,13 +22,13 @@ from typing import Any
 import httpx
 import trio
 
+from host.base.tls.https import https_context
 from host.http.client.body import Reply
 from host.http.client.clocks import Clocks, ClockTable, Timer, clock_of
 from host.http.client.connect import Connect, Connector, Origin, SocketOption
 from host.http.client.connection import Connection
 from host.http.client.pool import Pool, PoolLimits
 from host.http.client.request import EncodedRequest, RequestTemplate, encode, origin_of
-from host.http.client.tls import https_context
 from host.http.watched_socket import SocketWatch
 
 __all__ = ["DEFAULT_CLOCKS", "ClientStatistics", "Clocks", "PoolLimits", "TrioTransport", "clock_of", "open_client"]

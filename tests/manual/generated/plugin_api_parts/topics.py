@@ -18,9 +18,15 @@ class Topic:
 
 
 FOR_BUILT_IN_PLUGINS = {
+    "BlockingClient",
     "Durations",
+    "NoAnswer",
+    "PlainCommand",
+    "PlainContext",
     "backoff_s",
     "knows_tag",
+    "lazy_hooks",
+    "lazy_names",
     "media_type",
     "outbound_transport",
     "parse_form",

@@ -7,6 +7,7 @@ import trio
 from host.api import Page
 from host.http.pages.rendering import Pages
 from plugins import frontrow
+from plugins.frontrow.hooks import WEB
 from tests.plugins.frontrow.sale.drafts_kit import ADMIN, set_sale
 from tests.plugins.frontrow.sale.drafts_kit import front_row as front_row
 from tests.plugins.frontrow.small_venue import PLAN, hold, open_house
@@ -81,7 +82,7 @@ async def test_pages_tell_an_administrator_of_a_draft_and_no_stranger(front_row,
     plugin = frontrow.quartet_setup(front_row.ctx)
     await nursery.start(plugin.serve)
     routes = frontrow.quartet_routes(front_row.ctx, plugin)
-    apps = Pages(frontrow.WEB.parent, lambda: {"pages": [], "plugins": []}).apps(
+    apps = Pages(WEB.parent, lambda: {"pages": [], "plugins": []}).apps(
         route for route in routes if isinstance(route, Page)
     )
     for path, status in (("/frontrow", 200), (f"/frontrow/events/{event_id}", 404)):

@@ -12,6 +12,7 @@ from host.http.dispatcher import Dispatcher
 from host.http.pages.rendering import Pages
 from plugins import frontrow
 from plugins.frontrow import pages
+from plugins.frontrow.hooks import WEB
 from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.sale import drafts, live_seats
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
@@ -31,7 +32,7 @@ async def see(shop):
     """Asks for the event's page as a visitor."""
     parts = shop.front_row
     plugin = SimpleNamespace(router=parts.router, settings=parts.ctx.config, front_row=parts)
-    dispatcher = Dispatcher(pages=Pages(frontrow.WEB.parent))
+    dispatcher = Dispatcher(pages=Pages(WEB.parent))
     dispatcher.mount("frontrow", list(frontrow.quartet_routes(parts.ctx, plugin)))
     async with httpx.AsyncClient(transport=httpx.ASGITransport(app=dispatcher), base_url="http://localhost") as client:
         yield lambda query="", **headers: client.get(f"/frontrow/events/{shop.event_id}{query}", headers=headers)
