@@ -33,11 +33,11 @@ RELEASE_STEPS := test-lowest "test-pythons PYTHONS=3.15 TIER=test QUARTET_TEST_E
   "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short test-recordings
-.PHONY: test-kubernetes-storage test-kubernetes-cluster test-engines
+.PHONY: manual-index test-kubernetes-storage test-kubernetes-cluster test-engines
 .PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
-run: $(VENV)/.run
+run: $(VENV)/.run manual-index
 	@echo "In another terminal, \`source $(VENV)/bin/activate\` provides the command quartet."
 	@$(BIN)/quartet run
 
@@ -240,7 +240,10 @@ test-newest test-lowest: setup
 	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@) $(if $(ON),--python $(ON))
 
 ## setup: build .venv and node_modules with everything that the other targets need
-setup: $(VENV)/.ready $(NODE_PACKAGES)
+setup: $(VENV)/.ready $(NODE_PACKAGES) manual-index
+
+manual-index: $(VENV)/.run
+	@$(BIN)/python -m host.site.manual.indexing .
 
 node_modules/.package-lock.json: package-lock.json
 	@echo "Installing Node's packages for tests and checks (once) ..."

@@ -14,6 +14,8 @@ import ast
 import pkgutil
 import platform
 import re
+import subprocess
+import sys
 import tempfile
 from pathlib import Path
 from typing import Any, Final
@@ -73,6 +75,8 @@ class WheelHook(BuildHookInterface[Any]):
         added["quartet/make_venv/__main__.py"] = Path(self.root, "make_venv.py").read_text("utf-8")
         for name in (".python-version", "run.lock"):
             added[f"quartet/make_venv/{name}"] = Path(self.root, name).read_text("utf-8")
+        for index in _manual_index(Path(self.root), Path(self._folder.name)):
+            build_data["force_include"][str(index)] = f"quartet/{index.relative_to(self._folder.name)}"
         for number, (path, text) in enumerate(added.items()):
             written = Path(self._folder.name, str(number))
             written.write_text(text, "utf-8")
@@ -82,6 +86,12 @@ class WheelHook(BuildHookInterface[Any]):
         """Called by hatchling after it has built."""
         if version != "editable":
             self._folder.cleanup()
+
+
+def _manual_index(root: Path, folder: Path) -> list[Path]:
+    """Write the index of the manual's search below the folder, and return its files."""
+    subprocess.run([sys.executable, "-B", "-m", "host.site.manual.indexing", folder], cwd=root, check=True)
+    return list(folder.rglob("*.sqlite"))
 
 
 def short_names(root: Path) -> list[str]:

@@ -21,7 +21,7 @@ class Cost:
     cpu_s: float = 0.0
     """Of the servers, their children, and a command."""
     memory_mb: float = 0.0
-    """How far the peak of the servers lay above their memory at the start, or a command's whole peak if that is more."""
+    """The growth of the servers' peak, or a command's whole peak if that is more."""
     stall_s: float = 0.0
     size: int = 0
     """The bytes that were sent and answered."""

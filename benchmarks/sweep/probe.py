@@ -27,18 +27,15 @@ def _time_without_waits_s(schedstat: int) -> float:
 
 
 async def _watch(path: Path) -> None:
-    with (
-        path.open("r+b") as file,
-        mmap.mmap(file.fileno(), STALL.size) as shared,
-        Path("/proc/thread-self/schedstat").open("rb") as schedstat,
-    ):
-        while True:
-            before_s = _time_without_waits_s(schedstat.fileno())
-            await trio.sleep(TICK_S)
-            late_s = _time_without_waits_s(schedstat.fileno()) - before_s - TICK_S
-            (longest_s,) = STALL.unpack_from(shared)
-            if late_s > longest_s:
-                STALL.pack_into(shared, 0, late_s)
+    shared = mmap.mmap(os.open(path, os.O_RDWR), STALL.size)
+    schedstat = os.open("/proc/thread-self/schedstat", os.O_RDONLY)
+    while True:
+        before_s = _time_without_waits_s(schedstat)
+        await trio.sleep(TICK_S)
+        late_s = _time_without_waits_s(schedstat) - before_s - TICK_S
+        (longest_s,) = STALL.unpack_from(shared)
+        if late_s > longest_s:
+            STALL.pack_into(shared, 0, late_s)
 
 
 def main() -> None:

@@ -50,6 +50,13 @@ assert max(files.values()) == 1, files.most_common(3)
 print(len(files))
 """
 
+PREPARED_INDEX = """
+import pathlib, quartet
+from quartet.host.site.manual import index_file, places
+root = pathlib.Path(quartet.__file__).parent
+print((root / index_file.prepared_path(places.Places(root))).exists())
+"""
+
 PROJECT_TEST = """\
 import host.helper, host.settings.helper, host.errors, plugins.helper, web.helper
 from quartet.testing import host_process, running_host
@@ -122,6 +129,8 @@ def test_wheel_runs_without_the_checkout(scratch: Scratch) -> None:
     assert where.returncode == 0, where.stderr
     assert all(Path(path).is_relative_to(scratch.folder) for path in where.stdout.split()), where
     assert scratch.quartet("version").stdout.split()[:2] == ["quartet", metadata.version("quartet-host")]
+    prepared = scratch.run("-c", PREPARED_INDEX)
+    assert prepared.stdout.strip() == "True", prepared.stderr
     check = scratch.quartet("check-config")
     assert check.returncode == 0, check.stdout + check.stderr
 

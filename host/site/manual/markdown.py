@@ -3,7 +3,8 @@
 The files are written for GitHub, so headings get GitHub's anchors. Each row of a table gets an anchor too.
 """
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
+from typing import Any
 
 from markdown_it import MarkdownIt
 from markdown_it.tree import SyntaxTreeNode
@@ -45,6 +46,10 @@ class Document:
     sections: list[Section]
     passages: list[Passage]
     linked_paths: frozenset[str]
+
+    def chapters(self) -> list[dict[str, Any]]:
+        """The sections that link to pages, for the list beside each page."""
+        return [asdict(section) for section in self.sections if section.links]
 
 
 def read_document(places: Places, url: str) -> Document:

@@ -81,14 +81,13 @@ class ManualRoutes:
         return is_authorized(self._authorize, scope)
 
     async def _chapters(self) -> list[dict[str, Any]]:
-        index = await self._ask(lambda library: library.document(MANUAL))
-        return [asdict(section) for section in index.sections if section.links]
+        return await self._ask(lambda library: library.chapters)
 
     async def _ask(self, work: "Callable[[Library], _T]") -> _T:
         return await trio.to_thread.run_sync(lambda: work(self._open_library()), limiter=self._one_thread)
 
     def _open_library(self) -> "Library":
-        # Importing the Markdown parser and Pillow would delay every start of the host.
+        # Importing SQLite would delay every start of the host.
         from host.site.manual.library import Library
 
         if self._library is None:

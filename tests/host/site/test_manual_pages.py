@@ -8,7 +8,7 @@ import pytest
 
 from host.base.errors import HttpProblem
 from host.descriptors import RateLimit
-from host.site.manual import routes
+from host.site.manual import indexing, markdown, routes
 from host.site.manual.library import Library
 from host.testing import host_process, running_host
 from tests.host.site.manual_kit import BROWSER, assert_manual_is_whole, crawl, found
@@ -156,3 +156,22 @@ def test_operator_can_switch_the_manual_off(tmp_path):
             answer = http.get(f"/-/manual{address}")
             assert answer.status_code == 404
             assert "switched the manual off" in answer.text
+
+
+def test_first_search_reads_no_page_and_an_edit_is_found_all_the_same(tmp_path, monkeypatch):
+    (tmp_path / "deploy").mkdir()
+    (tmp_path / "deploy" / "alerts.yml").write_text("rules")
+    pages = {"README": "# All\n\n## Tasks\n\n[One](one.md)", "one": "# One\n\nA zebra. [Alerts](../deploy/alerts.yml)"}
+    unprepared = library_of(tmp_path, **pages)
+    expected = (unprepared.search("zebra"), unprepared.chapters)
+    monkeypatch.chdir(tmp_path)
+    indexing.main(tmp_path)
+    with monkeypatch.context() as patch:
+        patch.delattr(markdown, "read_document")
+        library = Library(tmp_path)
+        assert (library.search("zebra"), library.chapters) == expected
+        assert library.attachment("deploy/alerts.yml") == b"rules"
+    (tmp_path / "docs" / "one.md").write_text("# One\n\nAn okapi.")
+    assert [result.url for result in Library(tmp_path).search("okapi").results] == ["/-/manual/one"]
+    indexing.main(tmp_path)
+    assert len(list(tmp_path.rglob("*.sqlite"))) == 1
