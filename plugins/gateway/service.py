@@ -313,6 +313,7 @@ class Gateway:
             # This comes last, because the other workers tell this one of new prices only once it is ready.
             await nursery.start(self.price_updates.run)
             nursery.start_soon(self._disconnects.run)
+            nursery.start_soon(self.batches.run)
             nursery.start_soon(self._lessons.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._run_sweeps)

@@ -16,12 +16,12 @@ CREATE TABLE gateway.alerts (
 );
 CREATE INDEX undelivered_alerts ON gateway.alerts USING btree (failures, raised_at) WHERE message IS NOT NULL;
 
--- Migrations: 0010_files_and_batches.sql
+-- Migrations: 0010_files_and_batches.sql, 0038_pieces_of_files.sql
 CREATE TABLE gateway.batch_results (
     batch text NOT NULL,
     line integer NOT NULL,
     succeeded boolean NOT NULL,
-    output bytea NOT NULL,
+    output bytea STORAGE EXTERNAL NOT NULL,
     CONSTRAINT batch_results_pkey PRIMARY KEY (batch, line),
     CONSTRAINT batch_results_batch_fkey FOREIGN KEY (batch) REFERENCES gateway.batches(id) ON DELETE CASCADE
 );
@@ -38,6 +38,8 @@ CREATE TABLE gateway.batches (
     made_at timestamp with time zone NOT NULL DEFAULT now(),
     CONSTRAINT batches_pkey PRIMARY KEY (id)
 );
+CREATE INDEX active_batches ON gateway.batches USING btree (number) WHERE status = ANY (ARRAY['validating'::text, 'in_progress'::text, 'finalizing'::text, 'cancelling'::text]);
+CREATE INDEX batches_by_age ON gateway.batches USING btree (made_at);
 CREATE INDEX batches_by_tenant ON gateway.batches USING btree (tenant, number);
 
 -- Migrations: 0033_life_of_keys.sql
@@ -49,7 +51,16 @@ CREATE TABLE gateway.configured (
     CONSTRAINT configured_pkey PRIMARY KEY (name)
 );
 
--- Migrations: 0010_files_and_batches.sql
+-- Migrations: 0038_pieces_of_files.sql
+CREATE TABLE gateway.file_pieces (
+    file text NOT NULL,
+    start bigint NOT NULL,
+    last_line integer,
+    content bytea STORAGE EXTERNAL NOT NULL,
+    CONSTRAINT file_pieces_pkey PRIMARY KEY (file, start)
+);
+
+-- Migrations: 0010_files_and_batches.sql, 0038_pieces_of_files.sql
 CREATE TABLE gateway.files (
     id text NOT NULL,
     number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -58,9 +69,9 @@ CREATE TABLE gateway.files (
     bytes bigint NOT NULL,
     expires_at bigint,
     about jsonb NOT NULL,
-    content bytea NOT NULL,
     CONSTRAINT files_pkey PRIMARY KEY (id)
 );
+CREATE INDEX files_by_expiry ON gateway.files USING btree (expires_at);
 CREATE INDEX files_by_tenant ON gateway.files USING btree (tenant, number);
 
 -- Migrations: 0002_has_had_keys.sql

@@ -34,11 +34,15 @@ async def inline_files(body: dict[str, Any], tenant: str, read_file: ReadFile, b
         filename, content = found
         size += len(content)
         if size > bytes_max:
-            raise ApiError(413, "request_too_large", f"The files of a request may have at most {bytes_max} bytes.")
+            raise files_too_large(bytes_max)
         del holder["file_id"]
         holder.update(_inlined(kind, filename, content))
         is_changed = True
     return is_changed
+
+
+def files_too_large(bytes_max: int) -> ApiError:
+    return ApiError(413, "request_too_large", f"The files of a request may have at most {bytes_max} bytes.")
 
 
 def _references(body: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:

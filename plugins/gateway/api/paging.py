@@ -1,6 +1,5 @@
 """Reads the paging parameters of OpenAI's lists, and cuts one page out of a list."""
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -18,22 +17,17 @@ class Page:
     has_more: bool
 
 
-def page_of(
-    ids: Sequence[str],
-    query: Mapping[str, str],
-    *,
-    limit: int,
-    limit_max: int,
-    deletable: re.Pattern[str] | None = None,
-) -> Page:
-    """One page of a list whose `ids` are in descending order. `limit` is the default.
+@dataclass(frozen=True, slots=True)
+class Paging:
+    """The page that a client asks for. `after` is the id of the entry before it, or ""."""
 
-    `deletable` matches the ids of entries that can disappear. A client that deletes each entry while it reads the list
-    sends such an id as `after`, and gets the entries that remain.
+    size: int
+    is_ascending: bool = False
+    after: str = ""
 
-    Raises:
-        ApiError: 400, a parameter has a value that cannot take effect.
-    """
+
+def paging_of(query: Mapping[str, str], *, limit: int, limit_max: int) -> Paging:
+    """`limit` is the default. Raises `ApiError` 400 if a parameter has a value that cannot take effect."""
     if query.get("before"):
         raise ApiError(400, "unsupported_parameter", "This list has no 'before'. Use 'after'.", param="before")
     order = (query.get("order") or "desc").lower()
@@ -42,11 +36,17 @@ def page_of(
     wanted = (query.get("limit") or str(limit))[:LIMIT_DIGITS_MAX]
     if not wanted.isdecimal() or not int(wanted):
         raise ApiError(400, "invalid_value", f"limit must be from 1 to {limit_max}", param="limit")
-    size = min(int(wanted), limit_max)
-    places = range(len(ids)) if order == "desc" else range(len(ids) - 1, -1, -1)
-    after = query.get("after") or ""
-    if after and after in ids:
-        places = places[places.index(ids.index(after)) + 1 :]
-    elif after and not (deletable and deletable.fullmatch(after)):
-        raise ApiError(400, "invalid_value", "after must be the id of an entry in this list", param="after")
-    return Page(places[:size], has_more=len(places) > size)
+    return Paging(min(int(wanted), limit_max), order == "asc", query.get("after") or "")
+
+
+def page_of(ids: Sequence[str], paging: Paging) -> Page:
+    """One page of a list whose `ids` are in descending order. An unknown `after` gives the first page."""
+    places = range(len(ids) - 1, -1, -1) if paging.is_ascending else range(len(ids))
+    if paging.after and paging.after in ids:
+        places = places[places.index(ids.index(paging.after)) + 1 :]
+    return Page(places[: paging.size], has_more=len(places) > paging.size)
+
+
+def unknown_after() -> ApiError:
+    """The error for an `after` that was never in the list."""
+    return ApiError(400, "invalid_value", "after must be the id of an entry in this list", param="after")

@@ -10,7 +10,7 @@ from pydantic_core import from_json, to_json
 
 from plugins.gateway.api.background_responses import UNDER_WAY, Background, failed
 from plugins.gateway.api.exchange import Exchange
-from plugins.gateway.api.paging import page_of
+from plugins.gateway.api.paging import page_of, paging_of, unknown_after
 from plugins.gateway.api.sending import list_document, send_whole
 from plugins.gateway.core.dialects.relayed import CONTENT_TYPE
 from plugins.gateway.core.errors import ApiError
@@ -162,7 +162,11 @@ def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str,
         raise ApiError(400, "invalid_value", f"limit must be from 1 to {PAGE_MAX}", param="limit")
     shown = [{"type": "message", "id": f"{response}_{at}", **_spelled_out(item)} for at, item in enumerate(items)]
     shown.reverse()
-    page = page_of([item["id"] for item in shown], asked, limit=int(limit), limit_max=PAGE_MAX)
+    ids = [item["id"] for item in shown]
+    paging = paging_of(asked, limit=int(limit), limit_max=PAGE_MAX)
+    if paging.after and paging.after not in ids:
+        raise unknown_after()
+    page = page_of(ids, paging)
     return list_document([shown[place] for place in page.places], has_more=page.has_more)
 
 

@@ -3,21 +3,26 @@
 import re
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import batched
+from pathlib import Path
 from typing import Annotated, Any, Final
 
 import trio
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from host.api import Operation, Request, Response, json_response, operations_of, routes_of
-from plugins.gateway.api.forms import form_of
+from host.api import Operation, Request, Response, ServiceError, json_response, operations_of, routes_of
 from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import ERRORS
-from plugins.gateway.api.paging import page_of
+from plugins.gateway.api.paging import Paging, paging_of, unknown_after
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 from plugins.gateway.api.sending import list_document
 from plugins.gateway.batch.records import Batch, Expiry, File, new_id
-from plugins.gateway.batch.store import BatchStore
+from plugins.gateway.batch.spool import Spool
+from plugins.gateway.batch.store import BatchStore, copy_content
+from plugins.gateway.batch.uploads import read_upload
 from plugins.gateway.budgets.refusals import check_budgets
 from plugins.gateway.config.settings import BatchSettings
 from plugins.gateway.core.errors import ApiError
@@ -27,7 +32,6 @@ from plugins.gateway.upstream.attempt import RELAYED
 
 FILES: Final = "/v1/files"
 BATCHES: Final = "/v1/batches"
-PURPOSES: Final = ("batch", "user_data", "vision")
 WINDOW_S: Final = 86_400
 WINDOW_S_MAX: Final = 7 * WINDOW_S
 """OpenAI has only "24h", and other providers allow up to "7d"."""
@@ -35,8 +39,8 @@ ENDPOINTS: Final = tuple(path for path, endpoint in ENDPOINT_OF_PATH.items() if 
 FORM_BYTES_MAX: Final = 64 * 1024
 """Maximum size of a form, excluding its file."""
 _NAME_LENGTH_MAX: Final = 512
-_ID: Final = re.compile(r"(file-|batch_)[0-9a-f]{24}")
-_FIELDS: Final = frozenset({"purpose", "file", "expires_after[anchor]", "expires_after[seconds]"})
+_ID: Final = re.compile(r"(file-|batch_)[0-9a-f]{24}(-output|-error)?")
+_DOCUMENTS_PER_TURN: Final = 1000
 
 
 def _operation(method: str, path: str, summary: str, answer: str, **more: Any) -> Operation:
@@ -63,13 +67,14 @@ class NewBatch(BaseModel):
 
 
 class BatchRoutes:
-    """The handlers for a batch store. `wake` notifies the runner of a new batch."""
+    """The handlers for a batch store. `wake` notifies the runner of a new batch. Uploads pass through `folder`."""
 
     def __init__(
-        self, routes: KeyedRoutes, store: BatchStore, settings: BatchSettings, wake: Callable[[], None]
+        self, routes: KeyedRoutes, store: BatchStore, settings: BatchSettings, folder: Path, wake: Callable[[], None]
     ) -> None:
         self._store = store
         self._settings = settings
+        self._folder = folder
         self._wake = wake
         for operation, handler in routes_of(self):
             routes.add(operation.method, operation.path, handler)
@@ -77,12 +82,14 @@ class BatchRoutes:
     @_operation("POST", FILES, "Upload a file for a batch or a prompt, as a form", "The file")
     async def upload(self, request: Request, key: Key) -> Response:
         """Take a file in."""
+        with Spool(self._folder) as content:
+            fields, filename = await read_upload(request, content, self._settings.file_bytes_max + FORM_BYTES_MAX)
+            file = await self._add_file(key, fields, filename, content)
+        return json_response(file.document())
+
+    async def _add_file(self, key: Key, fields: dict[str, str], filename: str, content: Spool) -> File:
         settings = self._settings
-        raw = await request.body(settings.file_bytes_max + FORM_BYTES_MAX)
-        content_type = request.headers.get("content-type", "").encode("latin-1")
-        # A hundred megabytes are looked through for a while.
-        fields, filename, content = await trio.to_thread.run_sync(_read_upload, raw, content_type)
-        if await self._store.bytes_used() + len(content) > settings.files_bytes_max:
+        if await self._store.bytes_used() + content.size_bytes > settings.files_bytes_max:
             message = "The gateway has no room for more files. Delete some, or raise batches.files_bytes_max."
             raise ApiError(413, "storage_limit_exceeded", message)
         now = int(time.time())
@@ -93,18 +100,18 @@ class BatchRoutes:
             tenant=key.tenant,
             filename=filename[:_NAME_LENGTH_MAX],
             purpose=fields["purpose"],
-            bytes=len(content),
+            bytes=content.size_bytes,
             created_at=now,
             expires_at=now + kept_s,
         )
         await self._store.add_file(file, content)
-        return json_response(file.document())
+        return file
 
     @_operation("GET", FILES, "The files of the key", "A list")
     async def list_files(self, request: Request, key: Key) -> Response:
         """The files, page by page."""
-        files = await self._store.files(key.tenant, request.query.get("purpose"))
-        return json_response(_page(files, request, limit=10_000, limit_max=10_000))
+        paging = _one_more(request, limit=10_000, limit_max=10_000)
+        return await _page(await self._store.files(key.tenant, request.query.get("purpose"), paging), paging)
 
     @_operation("GET", f"{FILES}/{{file_id}}", "One file", "The file")
     async def file(self, request: Request, key: Key) -> Response:
@@ -123,13 +130,21 @@ class BatchRoutes:
         return json_response({"id": file_id, "object": "file", "deleted": True})
 
     @_operation("GET", f"{FILES}/{{file_id}}/content", "Download a file", "Its bytes")
-    async def content(self, request: Request, key: Key) -> Response:
-        """The bytes of a file."""
-        content = await self._store.content(key.tenant, request.params["file_id"])
-        if content is None:
+    async def content(self, request: Request, key: Key) -> None:
+        """The bytes of a file. If the store fails meanwhile, the client sees that the answer is incomplete."""
+        file = await self._store.file(key.tenant, request.params["file_id"])
+        if file is None:
             raise _no_such("File", request.params["file_id"])
         headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", b"attachment")]
-        return Response(200, content, headers)
+        headers.append((b"content-length", b"%d" % file.bytes))
+        await request.send({"type": "http.response.start", "status": 200, "headers": headers})
+
+        async def send(piece: bytes) -> None:
+            await request.send({"type": "http.response.body", "body": piece, "more_body": True})
+
+        with suppress(ServiceError):
+            if request.scope["method"] == "HEAD" or await copy_content(self._store, file, send):
+                await request.send({"type": "http.response.body", "body": b""})
 
     @_operation("POST", BATCHES, "Create a batch", "The batch", request=NewBatch)
     async def create(self, request: Request, key: Key) -> Response:
@@ -167,7 +182,8 @@ class BatchRoutes:
     @_operation("GET", BATCHES, "The batches of the key", "A list")
     async def list_batches(self, request: Request, key: Key) -> Response:
         """The batches, page by page."""
-        return json_response(_page(await self._store.batches(key.tenant), request, limit=20, limit_max=100))
+        paging = _one_more(request, limit=20, limit_max=100)
+        return await _page(await self._store.batches(key.tenant, paging), paging)
 
     @_operation("GET", f"{BATCHES}/{{batch_id}}", "One batch", "The batch")
     async def batch(self, request: Request, key: Key) -> Response:
@@ -200,37 +216,22 @@ FILE_OPERATIONS: Final = operations_of(BatchRoutes, below=FILES)
 BATCH_OPERATIONS: Final = operations_of(BatchRoutes, below=BATCHES)
 
 
-def _read_upload(raw: bytes, content_type: bytes) -> tuple[dict[str, str], str, bytes]:
-    """The fields of a form, and the name and the content of its file. Raises `ApiError` 400."""
-    form = form_of(raw, content_type)
-    for name, _ in (*form.text_fields, *form.file_fields):
-        if name not in _FIELDS:
-            raise ApiError(400, "unknown_parameter", f"Unknown parameter: {name[:100]!r}.", param=name[:100])
-    fields = {name: text[:100] for name, text in form.items() if name != "file"}
-    filename = "file"
-    content = form["file"].encode() if "file" in form else None
-    for name, upload in form.file_fields:
-        if name == "file":
-            filename = (upload.filename or "file").replace("\0", "")
-            content = upload.content
-        else:
-            fields[name] = upload.content[:100].decode("utf-8", "replace")
-    if content is None:
-        raise ApiError(400, "missing_required_parameter", "Missing required parameter: 'file'.", param="file")
-    if fields.get("purpose") not in PURPOSES:
-        message = f"purpose must be one of {', '.join(PURPOSES)}"
-        raise ApiError(400, "invalid_purpose", message, param="purpose")
-    if not fields.get("expires_after[seconds]", "3600").isdecimal():
-        raise ApiError(400, None, "expires_after[seconds] must be a number", param="expires_after")
-    if fields.get("expires_after[anchor]", "created_at") != "created_at":
-        raise ApiError(400, "invalid_value", "expires_after[anchor] must be created_at", param="expires_after")
-    return fields, filename, content
+def _one_more(request: Request, *, limit: int, limit_max: int) -> Paging:
+    """The page that the client asks for, and one more entry, which shows whether the list goes on."""
+    paging = paging_of(request.query, limit=limit, limit_max=limit_max)
+    # A client that deletes each entry while it reads the list sends an unknown id, and gets the entries that remain.
+    if paging.after and not _ID.fullmatch(paging.after):
+        raise unknown_after()
+    return replace(paging, size=paging.size + 1)
 
 
-def _page(items: Sequence[File] | Sequence[Batch], request: Request, *, limit: int, limit_max: int) -> dict[str, Any]:
-    """One page of a list, by the cursor that clients send."""
-    page = page_of([item.id for item in items], request.query, limit=limit, limit_max=limit_max, deletable=_ID)
-    return list_document([items[place].document() for place in page.places], has_more=page.has_more)
+async def _page(items: Sequence[File | Batch], paging: Paging) -> Response:
+    """The answer for the entries that `_one_more` asked for."""
+    documents: list[dict[str, Any]] = []
+    for some in batched(items[: paging.size - 1], _DOCUMENTS_PER_TURN, strict=False):
+        await trio.lowlevel.checkpoint()
+        documents += (item.document() for item in some)
+    return json_response(list_document(documents, has_more=len(items) == paging.size))
 
 
 def _no_such(kind: str, name: str, param: str = "id") -> ApiError:

@@ -3,6 +3,7 @@
 import secrets
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Final
 
 import structlog
@@ -37,6 +38,7 @@ class Runner:
         store: BatchStore,
         ask: Ask,
         settings: BatchSettings,
+        folder: Path,
         draining: trio.Event,
         has_keys: Callable[[], bool] = lambda: True,
         paused_ids: Callable[[], list[str]] = list,
@@ -46,6 +48,7 @@ class Runner:
         self._store = store
         self._ask = ask
         self._settings = settings
+        self._folder = folder
         self._draining = draining
         self._holder = secrets.token_hex(8)
         self._turns = trio.Semaphore(settings.concurrency)
@@ -86,7 +89,7 @@ class Runner:
     async def _work_on(self, batch: Batch) -> None:
         """Process one batch. After a failure, the next host to claim it retries."""
         with SideJob(log.bind(batch=batch.id), "a batch was left for later"):
-            run = BatchRun(batch, self._store, self._ask, self._turns, self._settings)
+            run = BatchRun(batch, self._store, self._ask, self._turns, self._settings, self._folder)
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._hold, run)
                 nursery.start_soon(self._stop_at_end, run)

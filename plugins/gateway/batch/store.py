@@ -4,10 +4,12 @@ One host at a time holds a lease on a batch and renews it. When that host dies, 
 resumes from the saved results.
 """
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Protocol
 
+from plugins.gateway.api.paging import Paging
 from plugins.gateway.batch.records import Batch, File, Status
+from plugins.gateway.batch.spool import Spool
 
 
 class BatchStore(Protocol):
@@ -17,8 +19,8 @@ class BatchStore(Protocol):
         ServiceUnavailable, OutcomeUnknown: of any method, when Postgres does not serve.
     """
 
-    async def add_file(self, file: File, content: bytes) -> None:
-        """Keep a file. One that is there already stays as it is."""
+    async def add_file(self, file: File, content: Spool | None = None) -> None:
+        """Keep a file. Without `content` it has what `write_output` wrote, and may be added twice."""
 
     async def bytes_used(self) -> int:
         """The size of all files."""
@@ -26,11 +28,11 @@ class BatchStore(Protocol):
     async def file(self, tenant: str, file_id: str) -> File | None:
         """One file."""
 
-    async def content(self, tenant: str, file_id: str) -> bytes | None:
-        """The content of a file."""
+    async def piece(self, file: File, start: int) -> bytes:
+        """Up to `PIECE_BYTES` of a file from this byte on. Nothing if the file has been deleted."""
 
-    async def files(self, tenant: str, purpose: str | None) -> Sequence[File]:
-        """All files, the newest first."""
+    async def files(self, tenant: str, purpose: str | None, paging: Paging) -> Sequence[File]:
+        """One page of the files. An unknown `after` gives the first page."""
 
     async def delete_file(self, tenant: str, file_id: str) -> bool:
         """Delete a file. False: there is none."""
@@ -41,8 +43,8 @@ class BatchStore(Protocol):
     async def batch(self, tenant: str, batch_id: str) -> Batch | None:
         """One batch, with the counts of now."""
 
-    async def batches(self, tenant: str) -> Sequence[Batch]:
-        """All batches, the newest first."""
+    async def batches(self, tenant: str, paging: Paging) -> Sequence[Batch]:
+        """One page of the batches. An unknown `after` gives the first page."""
 
     async def change(self, batch_id: str, expected: Sequence[Status], changes: dict[str, Any]) -> bool:
         """Change a batch, if it still has one of these states."""
@@ -59,11 +61,29 @@ class BatchStore(Protocol):
     async def keep_result(self, batch_id: str, number: int, succeeded: bool, output: bytes) -> None:
         """Keep what became of a line, however long Postgres is away. The first result of a line stays."""
 
+    async def keep_failures(self, batch_id: str, outputs: Mapping[int, bytes]) -> None:
+        """Keep the results of lines that were never sent, by their numbers."""
+
     async def lines_done(self, batch_id: str) -> set[int]:
         """The lines that have results."""
 
-    async def outputs(self, batch_id: str, succeeded: bool) -> bytes:
-        """All results of one kind as a file, in the order of their lines."""
+    async def write_output(self, batch_id: str, succeeded: bool, file_id: str) -> int:
+        """Write all results of one kind as the content of a file, in the order of their lines. Returns its size.
+
+        A second call goes on where the first one stopped.
+        """
 
     async def sweep(self, now: int, kept_s: float) -> None:
-        """Delete files that have expired, and batches that ended long ago."""
+        """Delete files that have expired, the results of batches that have ended, and batches that ended long ago."""
+
+
+async def copy_content(store: BatchStore, file: File, take: Callable[[bytes], Awaitable[object]]) -> bool:
+    """Hand a file's content to `take`, piece by piece. False: the file was deleted meanwhile."""
+    start = 0
+    while start < file.bytes:
+        piece = await store.piece(file, start)
+        if not piece:
+            return False
+        await take(piece)
+        start += len(piece)
+    return True

@@ -347,7 +347,7 @@ class BatchSettings(Part):
         default=512 * 2**20,
         ge=1024,
         description="The size of all files together. Further uploads are refused. Without use_postgres, files are in "
-        "memory.",
+        "the data folder until the gateway stops.",
     )
     kept: Retention = Field(default=30 * 86_400.0, gt=0, description="How long files and finished batches are kept.")
 

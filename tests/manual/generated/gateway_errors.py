@@ -89,7 +89,7 @@ _COMPUTED: Final = {
     "plugins/gateway/admin/provider_check.py:_with_reason": PASSED_ON,
     "plugins/gateway/api/background_responses.py:_answer_of": PASSED_ON,
     "plugins/gateway/api/sending.py:error_frame": PASSED_ON,
-    "plugins/gateway/batch/lines.py:read_lines": PASSED_ON,
+    "plugins/gateway/batch/lines.py:check_input": PASSED_ON,
     "plugins/gateway/core/dialects/bedrock_errors.py:_said": _OF_PROVIDER,
     "plugins/gateway/core/errors.py:document": PASSED_ON,
     "plugins/gateway/core/errors.py:failure_of_status": _OF_PROVIDER,

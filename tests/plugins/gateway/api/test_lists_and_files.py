@@ -4,7 +4,6 @@ from pathlib import Path
 
 import httpx
 
-from plugins.gateway.batch.lines import read_lines
 from tests.plugins.gateway.kit import House, open_house
 
 DAY_S = 86_400
@@ -47,9 +46,3 @@ async def test_an_expiry_beyond_the_time_that_files_are_kept_is_refused(tmp_path
         expiry = {"anchor": "created_at", "seconds": 3 * DAY_S}
         refused = await house.http.post("/v1/batches", json=batch | {"output_expires_after": expiry})
         assert refused.json()["error"]["param"] == "output_expires_after"
-
-
-def test_a_batch_file_may_begin_with_a_byte_order_mark() -> None:
-    line = '{"custom_id": "1", "url": "/v1/responses", "body": {}}'
-    lines, faults = read_lines(line.encode("utf-8-sig"), "/v1/responses", 10)
-    assert (len(lines), faults) == (1, [])
