@@ -133,6 +133,40 @@ def test_objects_beside_across_and_far_from_a_page_are_whole(open_page: Open) ->
     expect(page.locator("#say")).to_contain_text("on the added page 4")
 
 
+def pictures_inside(file):
+    return [each.image.convert("RGB") for page in PdfReader(file).pages for each in page.images]
+
+
+def test_covered_objects_are_in_no_picture_of_the_file(open_page):
+    file = json.loads(exported(lesson(open_page, "covers", pdf_of(A4)), "save-json"))
+    (sheet,) = (mark for mark in file["marks"] if mark["kind"] == "image")
+    left, top = sheet["x"], sheet["y"]
+    # The first red square sticks out of the page, so it has a picture of its own.
+    file["marks"] += [
+        square(RED, left - 800, top + 2000),
+        square(GREEN, left, top + 1900, side=1800),
+        square(RED, left + 3000, top + 2000, side=800),
+        square(BLUE, left + 2900, top + 1900, side=1000),
+    ]
+    margin, face = pictures_inside(saved(board_of(open_page, "covers-filled", file), "save-pdf"))
+    x0, y0, x1, y1 = box_in(margin, RED)
+    assert x1 - x0 == pytest.approx((y1 - y0) / 2, abs=6)
+    assert box_in(face, RED) is None
+
+
+def test_pixels_follow_the_objects_and_not_the_boards_area(open_page):
+    far = [square(colour, at * 40_000, at * 30_000) for at, colour in enumerate((RED, GREEN, BLUE))]
+    pdf = saved(board_of(open_page, "far-apart", {"format": "liveboard-board-1", "marks": far}), "save-pdf")
+    # A square of 200 px has 600 at 288 pixels per inch.
+    assert [600 < max(each.size) < 700 for each in pictures_inside(pdf)] == [True] * 3
+    (whole,) = pictures_of(pdf)
+    assert [box_in(whole, colour)[0] // 400 for colour in (RED, GREEN, BLUE)] == [0, 1, 2]
+
+    wall = {"format": "liveboard-board-1", "marks": [square(RED, 0, 0, side=60_000)]}
+    images = PdfReader(saved(board_of(open_page, "wall", wall), "save-pdf")).pages[0]["/Resources"]["/XObject"]
+    assert sum(images[name]["/Width"] * images[name]["/Height"] for name in images) == pytest.approx(2**27, rel=0.01)
+
+
 def test_pages_without_a_stored_size_get_a_usual_one_and_so_does_a_blank_page(open_page: Open) -> None:
     file = json.loads(exported(lesson(open_page, "sizeless", pdf_of(SLIDE, LETTER)), "save-json"))
     for mark in file["marks"]:

@@ -2,9 +2,10 @@
 
 import { pixelsMax } from "./canvas_limit.js";
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
-import { meets } from "../geometry/boxes.js";
-import { isPage } from "../geometry/groups.js";
+import { grown, meets } from "../geometry/boxes.js";
+import { areaOf, isPage } from "../geometry/groups.js";
 import { Painter } from "../render/painter.js";
+import { islandsOf } from "./islands.js";
 import { sizeOfBox, storedSizeOf } from "./paper.js";
 import { pdfOf } from "./pdf_export.js";
 
@@ -19,7 +20,9 @@ const PNG_SCALE = 2 / UNITS_PER_PIXEL;
 const PNG_SIDE_MAX = 32_767;
 /** For paper: 288 pixels per inch. The pages of an opened PDF have fewer, and keep them. */
 const PDF_SCALE = 3 / UNITS_PER_PIXEL;
-/** A layer consists of at most so many pictures, of at most this side. */
+/** A sheet with more pixels than these is larger than any paper. Its scale sinks, at most to that of a screen. */
+const [SHEET_PIXELS, SCREEN_SCALE] = [2 ** 27, 1 / UNITS_PER_PIXEL];
+/** A layer consists of at most so many pictures more than it has islands, of at most this side. */
 const [PATCHES_MAX, PATCH_SIDE_MAX] = [512, 4096];
 /** An extra sheet has the size of one page, however much it shows. */
 const EXTRA_PATCHES_MAX = 64;
@@ -59,7 +62,7 @@ export class Raster {
   async png({ box, marks }) {
     await this.#measureImages(marks);
     const { width, height } = sizeOfBox(box);
-    const sharp = this.#scaleOf(marks, 1 / UNITS_PER_PIXEL);
+    const sharp = this.#scaleOf(marks, SCREEN_SCALE);
     const pixels = pixelsMax(width * height * Math.max(sharp, PNG_SCALE) ** 2);
     const most = Math.min(Math.sqrt(pixels / (width * height)), (PNG_SIDE_MAX - 2) / Math.max(width, height));
     this.detail = Math.min(1, most / sharp);
@@ -90,10 +93,14 @@ export class Raster {
   async #pageOf(sheet) {
     const { width, height, across, down, left, top } = placementOf(sheet);
     const patches = [];
-    for (const layer of sheet.layers) {
+    for (const [at, layer] of sheet.layers.entries()) {
+      const hidden = sheet.layers.slice(at + 1).map(({ box }) => box);
       await this.#measureImages(layer.marks);
-      for (const part of this.#partsOf(layer, sheet.kind === "extra" ? EXTRA_PATCHES_MAX : PATCHES_MAX, 1)) {
-        const { blob, pixels } = await this.#paint(part, "image/jpeg");
+      // The picture of a page must begin at the layer's corner.
+      const islands = hasPage(layer.marks) ? [layer] : islandsOf(layer, (shown) => this.#boxOf(shown));
+      const partsMax = islands.length + (sheet.kind === "extra" ? EXTRA_PATCHES_MAX : PATCHES_MAX);
+      for (const part of this.#partsOf(islands, partsMax, 1)) {
+        const { blob, pixels } = await this.#paint(part, "image/jpeg", hidden);
         patches.push({
           jpeg: blob,
           pixels,
@@ -108,22 +115,24 @@ export class Raster {
   }
 
   /**
-   * Halves a layer until each part fits into one picture. Empty parts need none.
-   * @param {Layer} layer @param {number} partsMax @param {number} detail @returns {Part[]}
+   * Halves the islands until each part fits into one picture. Empty parts need none.
+   * @param {Layer[]} islands @param {number} partsMax @param {number} detail @returns {Part[]}
    */
-  #partsOf(layer, partsMax, detail) {
+  #partsOf(islands, partsMax, detail) {
+    const area = islands.reduce((sum, { box }) => sum + areaOf(box), 0);
+    const affordable = Math.max(SCREEN_SCALE, Math.sqrt(SHEET_PIXELS / area));
     const parts = [];
-    const open = [layer];
+    const open = [...islands];
     for (let next = open.pop(); next; next = open.pop()) {
       const { box } = next;
       const marks = next.marks.filter((shown) => meets(this.#boxOf(shown), box));
       if (!marks.length) continue;
-      const hasPage = marks.some((shown) => isPage(shown) || storedSizeOf(shown));
-      const scale = detail * this.#scaleOf(marks, hasPage ? PNG_SCALE : PDF_SCALE);
+      const least = Math.min(affordable, hasPage(marks) ? PNG_SCALE : PDF_SCALE);
+      const scale = detail * this.#scaleOf(marks, least);
       const { width, height } = sizeOfBox(box);
       if (Math.max(width, height) * scale <= PATCH_SIDE_MAX) parts.push({ box, marks, scale });
       else open.push(...halvesOf(box, scale).map((half) => ({ box: half, marks })));
-      if (parts.length > partsMax) return this.#partsOf(layer, partsMax, detail / 2);
+      if (parts.length > partsMax) return this.#partsOf(islands, partsMax, detail / 2);
     }
     this.detail = Math.min(this.detail, detail);
     return parts;
@@ -163,8 +172,12 @@ export class Raster {
     else if (file) this.undecoded.add(hash);
   }
 
-  /** The picture starts exactly at the box's corner, so the pixels of a page are copied and not resampled. @param {Part} part @param {string} type of the file */
-  async #paint({ box, marks, scale }, type) {
+  /**
+   * The picture starts exactly at the box's corner, so the pixels of a page are copied and not resampled.
+   * @param {Part} part @param {string} type of the file
+   * @param {Box[]} hidden what later pictures cover. It stays white, because programs can take a PDF's pictures apart.
+   */
+  async #paint({ box, marks, scale }, type, hidden = []) {
     const size = sizeOfBox(box);
     const width = Math.max(1, Math.ceil(size.width * scale - EPSILON_PX));
     const height = Math.max(1, Math.ceil(size.height * scale - EPSILON_PX));
@@ -186,6 +199,14 @@ export class Raster {
       if (operation.kind === "image" || isSliceOver) context.getImageData(0, 0, 1, 1);
       if (isSliceOver) await this.#pause();
     }
+    context.setTransform(scale, 0, 0, scale, 0, 0);
+    context.globalAlpha = 1;
+    context.fillStyle = "#fff";
+    for (const cover of hidden) {
+      // A pixel stays at the edge, so that no reader shows a gap.
+      const { x0, y0, x1, y1 } = grown(cover, -1 / scale);
+      context.fillRect(x0 - box.x0, y0 - box.y0, x1 - x0, y1 - y0);
+    }
     const blob = await canvas.convertToBlob({ type, quality: 0.92 });
     return { blob, pixels: { width, height } };
   }
@@ -201,6 +222,9 @@ export class Raster {
     this.#sliceEnd = performance.now() + SLICE_MS;
   }
 }
+
+/** @param {Shown[]} marks */
+const hasPage = (marks) => marks.some((shown) => isPage(shown) || storedSizeOf(shown));
 
 /** The halves overlap by a pixel, so that no reader shows a gap between them. @param {Box} box @param {number} scale @returns {Box[]} */
 function halvesOf(box, scale) {
