@@ -1,12 +1,10 @@
 """Knows whether online payments are real money or a rehearsal."""
 
-import math
 from typing import Final, Literal
-
-import trio
 
 from host.api import Postgres
 from plugins.frontrow import order_state
+from plugins.frontrow.sale.recent_answers import RecentAnswers
 
 _Kind = Literal["simulated", "test", "real"]
 _ANSWER_AGE_MAX_S: Final = 5.0
@@ -27,9 +25,7 @@ class PaymentMode:
     def __init__(self, postgres: Postgres, kind: _Kind) -> None:
         self.kind = kind
         self._postgres = postgres
-        self._has_real_money = False
-        self._asked_at = -math.inf
-        self._turn = trio.Lock()
+        self._answers = RecentAnswers(self._read)
 
     async def is_rehearsing(self) -> bool:
         """Whether new online orders are rehearsals."""
@@ -50,12 +46,7 @@ class PaymentMode:
         await order_state.mark_unpaid_as_rehearsal(self._postgres, order_id)
 
     async def _has_taken_real_money(self) -> bool:
-        if self._is_outdated():
-            async with self._turn:
-                if self._is_outdated():
-                    self._has_real_money = bool(await self._postgres.fetch_value(_HAS_REAL_MONEY))
-                    self._asked_at = trio.current_time()
-        return self._has_real_money
+        return await self._answers.get(None, _ANSWER_AGE_MAX_S)
 
-    def _is_outdated(self) -> bool:
-        return trio.current_time() > self._asked_at + _ANSWER_AGE_MAX_S
+    async def _read(self, key: None) -> bool:
+        return bool(await self._postgres.fetch_value(_HAS_REAL_MONEY))

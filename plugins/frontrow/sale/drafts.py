@@ -2,18 +2,13 @@
 
 from typing import Final
 
-import trio
-from cachetools import LRUCache
-
 from host.api import PluginContext, Scope, ServiceError
 from plugins.frontrow import problems
-from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
+from plugins.frontrow.sale.recent_answers import RecentAnswers
 from plugins.frontrow.sale.samples import hidden_samples
 
-KNOWN_MAX: Final = 1024
-"""Events of which it is remembered whether they are drafts."""
 KNOWN_S: Final = 1.0
-"""For how long: another host may announce an event, or take it back."""
+"""How long an answer is remembered: another host may announce an event, or take it back."""
 
 _IS_DRAFT: Final = "SELECT state = 'draft' OR is_sample AND sample = ANY(%s) FROM frontrow.events WHERE id = %s"
 
@@ -23,9 +18,7 @@ class Drafts:
 
     def __init__(self, ctx: PluginContext) -> None:
         self._ctx = ctx
-        self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
-        self._reads = ReadsUnderWay()
-        self._changes = 0
+        self._known = RecentAnswers(self._read)
         self.hidden_samples = hidden_samples(ctx.config)
         """These count as drafts."""
 
@@ -48,30 +41,16 @@ class Drafts:
 
     async def is_draft(self, event_id: int) -> bool:
         """Whether an event is a draft now. While the database is away, whether it was one."""
-        known = self._known.get(event_id)
-        if known is not None and trio.current_time() - known[0] <= KNOWN_S:
-            return known[1]
-        async with self._reads.after_first(event_id):
-            return await self._read(event_id)
+        return await self._known.get(event_id, KNOWN_S)
 
     async def _read(self, event_id: int) -> bool:
-        known, changes = self._known.get(event_id), self._changes
-        now = trio.current_time()
-        if known is not None and now - known[0] <= KNOWN_S:
-            return known[1]
         try:
-            is_draft = bool(await self._ctx.postgres.fetch_value(_IS_DRAFT, [self.hidden_samples, event_id]))
+            return bool(await self._ctx.postgres.fetch_value(_IS_DRAFT, [self.hidden_samples, event_id]))
         except ServiceError:
-            if known is None:
+            if (was_draft := self._known.last(event_id)) is None:
                 raise
-            return known[1]
-        if changes != self._changes:
-            # The answer may be older than the change, so later requests must not get it.
-            return is_draft
-        self._known[event_id] = (now, is_draft)
-        return is_draft
+            return was_draft
 
     def forget(self, event_id: int) -> None:
         """Invalidate the event's cached state after a change."""
-        self._changes += 1
-        self._known.pop(event_id, None)
+        self._known.forget(event_id)

@@ -1,6 +1,6 @@
 """Venues and events over HTTP: import a plan, make an event, read its seat map, hold its best free seats."""
 
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import trio
 from cachetools import LRUCache
@@ -30,17 +30,18 @@ from plugins.frontrow.sale.models import LIST_PARAMETERS, BestRequest, EventRequ
 from plugins.frontrow.sale.payers import Payers
 from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.plan_warnings import plan_warnings
+from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.search_results import SearchResults
 from plugins.frontrow.sale.venue_plan import SectionPlan, VenuePlan
-from plugins.frontrow.sale.venues import SeatMap, VenueExists, Venues
+from plugins.frontrow.sale.venues import SEATS_CACHED_MAX, SeatMap, VenueExists, Venues
 from plugins.frontrow.sale.watcher_places import WatcherPlaces
 
 VENUES: Final = "/api/frontrow/venues"
 SCHEMA: Final = "/api/frontrow/venue-schema"
-MAPS_MAX: Final = 8
-"""Events whose map is kept, and venues whose plan is: at 20,000 seats one takes 0.4 MB."""
+PLANS_MAX: Final = 8
+"""The venues whose encoded plan is kept."""
 
 PLAN_BYTES_MAX: Final = 16 * 1024 * 1024
 """An arena of 20,000 seats is 1.3 MB."""
@@ -49,6 +50,12 @@ TRIES_MAX: Final = 12
 
 _AWAY: Final = "The database is unavailable; nothing was done"
 _KEY: Final = {"name": "Idempotency-Key", "in": "header", "required": False, "schema": {"type": "string"}}
+
+
+class _EncodedMap(NamedTuple):
+    revision: int
+    cached_seats: int
+    document: CachedDocument
 
 
 class EventRoutes:
@@ -78,10 +85,10 @@ class EventRoutes:
         self._live = live
         self._hold_service = hold_service
         self._secret = secret
-        self._maps: LRUCache[int, tuple[int, CachedDocument]] = LRUCache(MAPS_MAX)
-        self._plans: LRUCache[int, tuple[int, CachedDocument]] = LRUCache(MAPS_MAX)
-        # One makes a document, and all who came meanwhile find it.
-        self._encoding = trio.Lock()
+        self._maps: LRUCache[int, _EncodedMap] = LRUCache(SEATS_CACHED_MAX, lambda encoded: encoded.cached_seats)
+        self._map_reads = ReadsUnderWay(self._encode_map, self._maps.__setitem__)
+        self._plans: LRUCache[tuple[int, int], CachedDocument] = LRUCache(PLANS_MAX)
+        self._plan_reads = ReadsUnderWay(self._encode_plan, self._plans.__setitem__)
         settings = hold_service.office.settings
         self._searches = SearchResults(hold_service.holds, round(settings.idempotency_ttl * 1000))
 
@@ -139,15 +146,15 @@ class EventRoutes:
         state = await self._venues.plan_state(venue_id)
         if state is None or not (state[1] or self._drafts.may_see(request.scope)):
             raise HttpProblem(404, "there is no such venue")
-        revision = state[0]
-        # A plan is compressed once, and sent as the database has it.
-        async with self._encoding:
-            known, document = self._plans.get(venue_id, (-1, None))
-            if document is None or known != revision:
-                text = await self._venues.plan_text(venue_id) or ""
-                document = await trio.to_thread.run_sync(CachedDocument, text.encode(), limiter=self._ctx.threads)
-                self._plans[venue_id] = revision, document
+        revised = venue_id, state[0]
+        document = self._plans.get(revised) or await self._plan_reads.get(revised)
         return document.answer(request, [(b"cache-control", b"no-store")])
+
+    async def _encode_plan(self, revised: tuple[int, int]) -> CachedDocument:
+        """A plan is compressed once per revision, and sent as the database has it."""
+        venue_id, _ = revised
+        text = await self._venues.plan_text(venue_id) or ""
+        return await trio.to_thread.run_sync(CachedDocument, text.encode(), limiter=self._ctx.threads)
 
     @Operation(
         "POST",
@@ -214,16 +221,16 @@ class EventRoutes:
     async def map(self, request: Request) -> Response:
         event = await self._venues.require(id_of(request, "event_id"))
         await self._drafts.check(request.scope, event.event_id)
-        revision, document = self._maps.get(event.event_id, (-1, None))
-        if document is None or revision != event.revision:
-            # Visitors who arrive together wait for one encoding.
-            async with self._encoding:
-                revision, document = self._maps.get(event.event_id, (-1, None))
-                if document is None or revision != event.revision:
-                    document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
-                    self._maps[event.event_id] = event.revision, document
+        encoded = self._maps.get(event.event_id)
+        if encoded is None or encoded.revision != event.revision:
+            encoded = await self._map_reads.get(event.event_id, accepts=lambda found: found.revision >= event.revision)
         is_draft = await self._drafts.is_draft(event.event_id)
-        return document.answer(request, [(b"cache-control", b"no-store" if is_draft else b"public, no-cache")])
+        return encoded.document.answer(request, [(b"cache-control", b"no-store" if is_draft else b"public, no-cache")])
+
+    async def _encode_map(self, event_id: int) -> _EncodedMap:
+        event = await self._venues.require(event_id)
+        document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
+        return _EncodedMap(event.revision, event.cached_seats, document)
 
     @Operation(
         "GET",

@@ -16,12 +16,10 @@ from host.api import Postgres
 from plugins.frontrow.core.seating import BLOCKED, FREE, HELD, SOLD, Availability
 from plugins.frontrow.sale.map_feed import MapFeed
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
-from plugins.frontrow.sale.venues import Area, SeatMap, Venues
+from plugins.frontrow.sale.venues import SEATS_CACHED_MAX, Area, SeatMap, Venues
 from plugins.frontrow.seats.holds import SeatHolds
 
 MAP_AGE_MAX_S: Final = 2.0
-LIVE_MAX: Final = 8
-"""The number of events with a copy. The least recently used copy is dropped."""
 
 _STATES: Final = """
 SELECT string_agg(CASE WHEN booking_id IS NOT NULL THEN 's' WHEN is_blocked OR is_lent THEN 'b' ELSE 'f' END,
@@ -44,6 +42,8 @@ class LiveSeats:
     availability: Availability
     areas_sold: dict[int, int] = field(default_factory=dict)
     read_at: float = float("-inf")
+    updates: dict[int, int] | None = None
+    """The states that this host has set since the read under way began, by seat id."""
 
     def free_of(self, area: Area) -> int:
         """The places that an area has left."""
@@ -73,6 +73,8 @@ class LiveSeats:
             position = self.event.position_of.get(seat)
             if position is not None:
                 self.availability.set(position, state)
+            if self.updates is not None:
+                self.updates[seat] = state
 
 
 class LiveSeatsCache:
@@ -83,8 +85,8 @@ class LiveSeatsCache:
         self._postgres = postgres
         self._venues = venues
         self._holds = holds
-        self._live: LRUCache[int, LiveSeats] = LRUCache(LIVE_MAX)
-        self._reads = ReadsUnderWay()
+        self._live: LRUCache[int, LiveSeats] = LRUCache(SEATS_CACHED_MAX, lambda live: live.event.cached_seats)
+        self._reads = ReadsUnderWay(self._read)
 
     async def get(self, event_id: int, *, age_max_s: float = MAP_AGE_MAX_S) -> LiveSeats | None:
         """An event's cached seat map, reloaded if older than `age_max_s`. None if there is no such event."""
@@ -96,9 +98,7 @@ class LiveSeatsCache:
             live = self._live[event_id] = LiveSeats(event, Availability(event.seating))
         live.follow(event)
         if trio.current_time() - live.read_at > age_max_s:
-            async with self._reads.after_first(live):
-                if trio.current_time() - live.read_at > age_max_s:
-                    await self.read(live)
+            await self._reads.get(live, age_max_s=age_max_s, accepts=lambda layout: layout >= event.layout)
         return live
 
     def update(self, event_id: int, seats: Sequence[int], state: int, *, ttl_ms: int = 0) -> None:
@@ -130,6 +130,26 @@ class LiveSeatsCache:
 
     async def read(self, live: LiveSeats) -> None:
         """Reload the database state and the holds. Without Redis, no seats are shown as held."""
+        await self._reads.get(live, age_max_s=0)
+
+    async def _read(self, live: LiveSeats) -> int:
+        """Returns the layout that it has read."""
+        updates = live.updates = {}
+        try:
+            letters, held = await self._read_states(live)
+        finally:
+            live.updates = None
+        for position, letter in enumerate(letters):
+            state = _STATE_OF[letter]
+            if state == FREE and held[position]:
+                state = HELD
+            live.availability.set(position, state)
+        for seat, state in updates.items():
+            live.update((seat,), state)
+        live.read_at = trio.current_time()
+        return live.event.layout
+
+    async def _read_states(self, live: LiveSeats) -> tuple[str, Sequence[bool]]:
         while True:
             event = live.event
             held = await self._holds.held_among(event.event_id, event.seat_ids)
@@ -137,10 +157,4 @@ class LiveSeatsCache:
             await self.read_areas(live)
             # The positions of holds, letters and map must all be of one layout.
             if event.layout == live.event.layout and (layout or 0) <= event.layout:
-                break
-        for position, letter in enumerate(letters or ""):
-            state = _STATE_OF[letter]
-            if state == FREE and held[position]:
-                state = HELD
-            live.availability.set(position, state)
-        live.read_at = trio.current_time()
+                return letters or "", held

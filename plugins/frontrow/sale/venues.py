@@ -14,10 +14,13 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.seating import Place, Seating
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.sale.plan_text import SEATS_AT_ONCE, plan_text, seat_batches
+from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.venue_plan import VenuePlan
 
-SEAT_MAPS_CACHED_MAX: Final = 8
-"""Events whose seat maps are kept in memory. An arena of 20,000 seats takes about 12 MB."""
+SEATS_CACHED_MAX: Final = 160_000
+"""The seats whose maps a cache keeps in memory: 8 arenas or 320 theatres. An arena's seat map takes about 12 MB."""
+_THEATRE_SEATS: Final = 500
+_ARENA_SEATS: Final = 20_000
 CORRECTIONS_S: Final = 1.0
 """How long a host may use a stale price or name after another host corrects it."""
 
@@ -151,6 +154,11 @@ class SeatMap:
     reduction_codes: Mapping[str, str] = field(default_factory=dict)
     """By today's names. A renamed reduction keeps its code."""
 
+    @property
+    def cached_seats(self) -> int:
+        """How much of `SEATS_CACHED_MAX` the event takes."""
+        return min(max(len(self.seat_ids), _THEATRE_SEATS), _ARENA_SEATS)
+
     def reduction_named(self, code: str) -> str:
         """Today's name of a reduction, or "" if the event has none with this code."""
         return next((name for name, each in self.reduction_codes.items() if each == code), "")
@@ -196,9 +204,8 @@ class Venues:
 
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
-        self._seat_maps: LRUCache[int, SeatMap] = LRUCache(SEAT_MAPS_CACHED_MAX)
-        # One task reads a large seat map; those who wait for it find it in memory.
-        self._reading = trio.Lock()
+        self._seat_maps: LRUCache[int, SeatMap] = LRUCache(SEATS_CACHED_MAX, lambda event: event.cached_seats)
+        self._reads = ReadsUnderWay(self._read, self._keep)
 
     async def import_plan(self, plan: VenuePlan) -> int:
         """Keep a plan as a venue; its id.
@@ -310,6 +317,7 @@ class Venues:
     def forget(self, event_id: int) -> None:
         """The event was corrected: read it again."""
         self._seat_maps.pop(event_id, None)
+        self._reads.forget(event_id)
 
     def cached(self, event_id: int) -> SeatMap | None:
         """The seat map of an event, if it is in memory."""
@@ -326,13 +334,8 @@ class Venues:
         """
         if (known := self.cached(event_id)) is not None and known.revision >= revision_min:
             return known
-        event = await self._postgres.fetch_one(_EVENT, [event_id])
-        if event is None:
-            return None
-        async with self._reading:
-            if (known := self.cached(event_id)) is not None and known.revision >= revision_min:
-                return known
-            return await self._read(event_id, event)
+        # A read that began earlier may have missed a new event, too.
+        return await self._reads.get(event_id, accepts=lambda found: bool(found and found.revision >= revision_min))
 
     async def require(self, event_id: int) -> SeatMap:
         """Like `seat_map`, but raises `HttpProblem` 404 if there is no such event."""
@@ -347,7 +350,14 @@ class Venues:
             raise problems.no_event(event_id)
         return event
 
-    async def _read(self, event_id: int, event: Any) -> SeatMap:
+    def _keep(self, event_id: int, found: SeatMap | None) -> None:
+        if found is not None:
+            self._seat_maps[event_id] = found
+
+    async def _read(self, event_id: int) -> SeatMap | None:
+        event = await self._postgres.fetch_one(_EVENT, [event_id])
+        if event is None:
+            return None
         seats: dict[int, Place] = {}
         position = -1
         # Freeing all rows of a stadium at once would stall the host.
@@ -358,9 +368,7 @@ class Venues:
         areas = await self._postgres.fetch_all(_AREAS, [event_id])
         limits: dict[str, int] = dict(await self._postgres.fetch_all(REDUCTION_LIMITS, [event_id]))
         codes: dict[str, str] = dict(await self._postgres.fetch_all(REDUCTION_CODES, [event_id]))
-        found = await trio.to_thread.run_sync(_seat_map, event, seats, tiers, areas, limits, codes)
-        self._seat_maps[event_id] = found
-        return found
+        return await trio.to_thread.run_sync(_seat_map, event, seats, tiers, areas, limits, codes)
 
 
 def _places_by_id(rows: list[Any]) -> dict[int, Place]:

@@ -9,19 +9,14 @@ import uuid
 from dataclasses import dataclass
 from typing import Any, Final
 
-import trio
-from cachetools import LRUCache
-
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
 from plugins.frontrow.core.waiting_room import SEED_BYTES, Admission, draw, entrants_hash, seed_hash
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
+from plugins.frontrow.sale.recent_answers import RecentAnswers
 
-KNOWN_MAX: Final = 256
-"""Events of which it is remembered whether they have a room."""
 KNOWN_S: Final = 1.0
-"""For how long: a room that is put up while a sale runs is heeded after that."""
-_UNKNOWN: Final = (float("-inf"), False)
+"""How long a host remembers whether an event has a room. A room that is put up during a sale counts after that."""
 
 # The lock keeps the sale as it is until the room exists. From then on, a trigger moves a room that opens with its sale.
 _NEW: Final = """
@@ -147,8 +142,8 @@ class WaitingRooms:
 
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
-        self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
-        self._reads = ReadsUnderWay()
+        self._known = RecentAnswers(self._has_room)
+        self._rooms = ReadsUnderWay(self._read_room)
 
     async def make(self, event_id: int, opens_at: float | None, at_once: int, per_s: float) -> WaitingRoom:
         """Put a room in front of an event, or correct the one that is there and not open yet.
@@ -160,7 +155,7 @@ class WaitingRooms:
         seed = secrets.token_bytes(SEED_BYTES)
         values = {"event": event_id, "seed": seed, "opens_at": opens_at, "at_once": at_once, "per_s": per_s}
         await self._postgres.execute(_NEW, values)
-        self._known.pop(event_id, None)
+        self._known.forget(event_id)
         room = await self.room(event_id)
         assert room is not None, "it was made just now"
         return room
@@ -168,7 +163,7 @@ class WaitingRooms:
     async def remove(self, event_id: int) -> bool:
         """Take the room away, with the tickets of those who wait: the sale is open to all. Whether there was one."""
         dropped = await self._postgres.execute(_DROP, [event_id])
-        self._known.pop(event_id, None)
+        self._known.forget(event_id)
         return dropped > 0
 
     async def check_turn(self, event_id: int, buyer: str, ticket_id: str) -> None:
@@ -177,7 +172,7 @@ class WaitingRooms:
         Raises:
             HttpProblem: 403 "waiting-room": there is a room, and it is not this buyer's turn.
         """
-        if not await self._has_room(event_id):
+        if not await self._known.get(event_id, KNOWN_S):
             return
         found = await self.ticket(event_id, ticket_id) if ticket_id else None
         queue = f"/api/frontrow/events/{event_id}/queue"
@@ -190,19 +185,13 @@ class WaitingRooms:
             raise HttpProblem(403, text, type="waiting-room", title="Waiting room", queue=queue, ticket=document)
 
     async def _has_room(self, event_id: int) -> bool:
-        now = trio.current_time()
-        read_at, has_room = self._known.get(event_id, _UNKNOWN)
-        if now - read_at > KNOWN_S:
-            # A crowd shares one read. Otherwise it would take every connection of the pool, once per second.
-            async with self._reads.after_first(event_id):
-                read_at, has_room = self._known.get(event_id, _UNKNOWN)
-                if now - read_at > KNOWN_S:
-                    has_room = await self.room(event_id) is not None
-                    self._known[event_id] = now, has_room
-        return has_room
+        return await self.room(event_id) is not None
 
     async def room(self, event_id: int) -> WaitingRoom | None:
         """The room of an event, None when it has none. Opens it when its hour has come."""
+        return await self._rooms.get(event_id, age_max_s=0)
+
+    async def _read_room(self, event_id: int) -> WaitingRoom | None:
         row = await self._postgres.fetch_one(_ROOM, [event_id])
         if row is not None and _room(event_id, row).is_due:
             async with self._postgres.transaction() as connection:

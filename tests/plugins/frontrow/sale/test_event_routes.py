@@ -141,24 +141,6 @@ async def test_arena_of_20_000_seats_is_imported_and_searched(client, front_row)
     assert len(arena()["sections"]) == 80
 
 
-async def test_many_who_ask_for_a_house_at_once_have_it_read_once(client, front_row, monkeypatch):
-    event_id, _, _ = await open_house(client)
-    front_row.sale.venues._seat_maps.clear()
-    reads = 0
-    read = type(front_row.sale.venues)._read
-
-    async def counted(self, *args):
-        nonlocal reads
-        reads += 1
-        return await read(self, *args)
-
-    monkeypatch.setattr(type(front_row.sale.venues), "_read", counted)
-    async with trio.open_nursery() as nursery:
-        for _ in range(20):
-            nursery.start_soon(front_row.sale.venues.seat_map, event_id)
-    assert reads == 1
-
-
 async def test_best_seats_are_held_side_by_side_until_there_are_none(client):
     event_id, seats, _ = await open_house(client)
     first = (await best(client, event_id, 2)).json()

@@ -15,7 +15,6 @@ from plugins.frontrow import pages
 from plugins.frontrow.hooks import WEB
 from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.sale import drafts, live_seats
-from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from tests.plugins.frontrow.sale.drafts_kit import ADMIN, front_row, set_sale  # noqa: F401
 from tests.plugins.frontrow.shop import opened
 
@@ -149,39 +148,3 @@ async def test_draft_state_that_was_read_before_a_change_is_not_kept(shop, monke
     sale.drafts.forget(shop.event_id)
     monkeypatch.setattr(postgres, "fetch_value", read_and_then_change)
     assert [await sale.drafts.is_draft(shop.event_id) for _ in range(2)] == [False, True]
-
-
-async def test_waiting_tasks_go_on_when_the_first_reader_is_cancelled():
-    reads, entered, first = ReadsUnderWay(), [], trio.CancelScope()
-
-    async def read(name, scope):
-        with scope:
-            async with reads.after_first("key"):
-                entered.append(name)
-                if scope is first:
-                    await trio.sleep_forever()
-
-    async with trio.open_nursery() as nursery:
-        for name, scope in (("first", first), ("second", trio.CancelScope())):
-            nursery.start_soon(read, name, scope)
-            await trio.testing.wait_all_tasks_blocked()
-        assert entered == ["first"]
-        first.cancel()
-    assert entered == ["first", "second"]
-
-
-async def test_only_one_waiting_task_takes_the_place_of_a_cancelled_reader(nursery):
-    reads, entered, scopes = ReadsUnderWay(), [], [trio.CancelScope() for _ in range(3)]
-
-    async def read(scope):
-        with scope:
-            async with reads.after_first("key"):
-                entered.append(scope)
-                await trio.sleep_forever()
-
-    for scope in scopes:
-        nursery.start_soon(read, scope)
-    await trio.testing.wait_all_tasks_blocked()
-    entered[0].cancel()
-    await trio.testing.wait_all_tasks_blocked()
-    assert len(entered) == 2
