@@ -219,8 +219,13 @@ CREATE TABLE gateway.ledger (
     cache_write_tokens bigint NOT NULL DEFAULT 0,
     CONSTRAINT ledger_pkey PRIMARY KEY (id)
 );
+CREATE INDEX ledger_at_zero ON gateway.ledger USING btree (day) WHERE nano_usd = 0 AND NOT is_zero_checked;
 CREATE UNIQUE INDEX ledger_by_day ON gateway.ledger USING btree (day, tenant, team, model, model_group, tier, is_labelled);
+CREATE INDEX ledger_by_name ON gateway.ledger USING btree (split_part(tenant, '~'::text, 1));
+CREATE INDEX ledger_by_person ON gateway.ledger USING btree (reverse(split_part(reverse(split_part(tenant, '~'::text, 1)), '.'::text, 1)));
+CREATE INDEX ledger_by_team ON gateway.ledger USING btree (team, day);
 CREATE INDEX ledger_by_tenant ON gateway.ledger USING btree (tenant, at);
+CREATE INDEX ledger_unpriced ON gateway.ledger USING btree (day) WHERE starts_with(model, 'unpriced:'::text);
 
 -- Migrations: 0024_memberships.sql
 CREATE TABLE gateway.memberships (

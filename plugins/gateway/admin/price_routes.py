@@ -108,11 +108,10 @@ class PriceRoutes:
         """Learn from the ledger which models earlier runs and other hosts have used without a price."""
         now = datetime.now(UTC)
         with SideJob(self._ctx.log, "earlier use of models without a price is unknown"):
-            for line in await self._ledger.by_day((now - RECENT).date(), now.date()):
-                if line.unpriced_requests:
-                    # The ledger knows only the day.
-                    day_end = datetime.combine(line.day + timedelta(days=1), datetime.min.time(), UTC)
-                    self._used[line.model] = max(self._used.get(line.model, 0), min(day_end, now).timestamp())
+            for use in await self._ledger.unpriced_uses((now - RECENT).date(), now.date()):
+                # The ledger knows only the day.
+                day_end = datetime.combine(use.day + timedelta(days=1), datetime.min.time(), UTC)
+                self._used[use.model] = max(self._used.get(use.model, 0), min(day_end, now).timestamp())
 
     async def _changed(self, change: Awaitable[None], warning: str = "") -> Response:
         try:

@@ -87,12 +87,12 @@ class AdminRoutes:
         except HttpProblem:
             return {"is_admin": False}
         await self._keys.refresh()
-        lines = await self._keys.ledger.by_day(*SpendQuery().period())
+        unpriced = await self._keys.ledger.unpriced_uses(*SpendQuery().period())
         return {
             "is_admin": viewer.is_admin,
             "is_member": True,
             "led_teams": viewer.led_teams,
-            "has_unpriced": any(line.unpriced_requests for line in lines if viewer.manages(line.team)),
+            "has_unpriced": any(viewer.manages(use.team) for use in unpriced),
             "is_stored": self._keys.is_stored,
             "teams": viewer.teams(),
             "keys": viewer.keys(),

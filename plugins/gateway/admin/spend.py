@@ -5,6 +5,9 @@ import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, date, datetime, timedelta
+from functools import lru_cache
+from itertools import chain
+from operator import itemgetter
 from typing import Annotated, Any, Final, Literal, NamedTuple, get_args
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator
@@ -117,11 +120,22 @@ def row_of(
     names: Mapping[str, str], sums: Iterable[int], unpriced_requests: int = 0, unpriced_models: Iterable[str] = ()
 ) -> Row:
     """A row with the sums of `SUMMED`. `nano_usd` is exact, and `cost_usd` is the nearest float, or None if unknown."""
-    row: Row = {**names, **dict(zip(SUMMED, sums, strict=True)), "unpriced_requests": unpriced_requests}
-    is_unknown = 0 < row["requests"] == unpriced_requests
+    row: Row = {**names, **dict(zip(SUMMED, sums, strict=True))}
+    return completed(row | {"unpriced_requests": unpriced_requests, "unpriced_models": unpriced_models})
+
+
+def completed(row: Row) -> Row:
+    """Give a row its `cost_usd`, and list each of its `unpriced_models` once."""
+    is_unknown = 0 < row["requests"] == row["unpriced_requests"]
     row["cost_usd"] = None if is_unknown else row["nano_usd"] / NANO
-    row["unpriced_models"] = sorted(set(unpriced_models))
+    row["unpriced_models"] = sorted(set(row["unpriced_models"])) if row["unpriced_models"] else []
     return row
+
+
+def total_of(rows: Sequence[Row]) -> Row:
+    """The sum of these rows."""
+    *sums, unpriced_requests = (sum(map(itemgetter(name), rows)) for name in (*SUMMED, "unpriced_requests"))
+    return row_of({}, sums, unpriced_requests, chain.from_iterable(map(itemgetter("unpriced_models"), rows)))
 
 
 def note_of(row: Row) -> str:
@@ -139,20 +153,30 @@ def csv_head(by: Sequence[Column]) -> str:
 
 def csv_of(rows: Iterable[Row], by: Sequence[Column]) -> str:
     """The rows as CSV (RFC 4180). The cost has nine decimals, so the column adds up exactly. Unknown is empty."""
-    text = io.StringIO()
-    writer = csv.writer(text)
-    for row in rows:
-        names = [row[column] if column == "day" else _as_text(row[column]) for column in by]
-        counts = [row[name] for name in COUNTS]
-        cost = "" if row["cost_usd"] is None else _exact_usd(row["nano_usd"])
-        note = _as_text(note_of(row))
-        writer.writerow((*names, *counts, cost, row["unpriced_requests"], note, row["cache_write_tokens"]))
-    return text.getvalue()
+    rows = list(rows)
+    names = (map(str if column == "day" else _cell, map(itemgetter(column), rows)) for column in by)
+    counts = (map(itemgetter(name), rows) for name in COUNTS)
+    costs = ("" if row["cost_usd"] is None else _exact_usd(row["nano_usd"]) for row in rows)
+    notes = (_cell(note_of(row)) if row["unpriced_models"] else "" for row in rows)
+    unpriced, written = (map(itemgetter(name), rows) for name in ("unpriced_requests", "cache_write_tokens"))
+    columns = (*names, *counts, costs, unpriced, notes, written)
+    # A `csv.writer` for all cells would take longer than Postgres takes to sum them.
+    line = ",".join(["%s"] * len(columns)) + "\r\n"
+    return "".join(map(line.__mod__, zip(*columns, strict=True)))
 
 
 def _exact_usd(nano_usd: int) -> str:
-    dollars, rest = divmod(abs(nano_usd), NANO)
-    return f"{'-' * (nano_usd < 0)}{dollars}.{rest:09d}"
+    if nano_usd < 0:
+        return f"-{_exact_usd(-nano_usd)}"
+    digits = str(nano_usd).zfill(10)
+    return f"{digits[:-9]}.{digits[-9:]}"
+
+
+@lru_cache(maxsize=4096)
+def _cell(name: str) -> str:
+    text = io.StringIO()
+    csv.writer(text).writerow((_as_text(name), ""))
+    return text.getvalue().removesuffix(",\r\n")
 
 
 def _as_text(name: str) -> str:

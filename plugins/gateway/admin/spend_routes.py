@@ -1,31 +1,20 @@
 """The spend that a caller may see: as JSON, as CSV, and as the page `/gateway/spend`."""
 
-from collections.abc import AsyncIterator, Callable, Collection, Mapping
-from contextlib import asynccontextmanager
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from datetime import date
 from typing import Any, Final
 from urllib.parse import urlencode
 
 import trio
 from pydantic import ValidationError
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response, nearest_name
-from plugins.gateway.admin.spend import (
-    COLUMNS,
-    SUMMED,
-    Column,
-    Grouping,
-    Row,
-    SpendQuery,
-    csv_head,
-    csv_of,
-    note_of,
-    row_of,
-)
-from plugins.gateway.admin.spend_sums import MemorySums, Owner, Selection, Sums
-from plugins.gateway.admin.spend_table import postgres_sums
+from host.api import HttpProblem, Operation, PluginContext, Request, nearest_name
+from plugins.gateway.admin.spend import COLUMNS, Column, Grouping, Row, SpendQuery, note_of, total_of
+from plugins.gateway.admin.spend_files import CsvFile, JsonFile, file_name_of
+from plugins.gateway.admin.spend_sums import Selection, Sums
+from plugins.gateway.admin.spend_table import open_sums
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
-from plugins.gateway.budgets.ledger import Payer
-from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.usage import Price
 from plugins.gateway.keys.manager import KeyManager
 
@@ -37,6 +26,7 @@ AT_ONCE_MAX: Final = 2
 _NAME_CHARS_MAX: Final = 100
 _PERSON: Final[tuple[Column, ...]] = ("person", "person_name")
 _TABLES: Final[tuple[Column, ...]] = ("day", "person", "key", "customer", "tag", "model", "group", "tier", "team")
+_LABELS: Final[tuple[Column, ...]] = ("customer", "tag")
 _DETAILS: Final[tuple[Column, ...]] = ("customer", "tags", "group", "tier")
 _NAMES: Final = ("key", "key_id", "team", "person")
 _UNMATCHED: Final = {
@@ -70,27 +60,33 @@ class SpendRoutes:
         self._exports = trio.CapacityLimiter(AT_ONCE_MAX)
 
     @_operation(PATH, "The spend by day, key, team, model, customer or tag", "The lines and their total")
-    async def spend(self, request: Request) -> Response:
+    async def spend(self, request: Request) -> None:
         """The lines and their total."""
         viewer = Viewer(self._ctx, self._keys, request)
         query = _with_period(request.query_as(SpendQuery))
-        async with self._reports, self._sums(query, viewer) as sums:
-            total = await _total(sums)
-            lines, next_offset = await _page(sums, query.grouping(is_paged=True))
-        document: dict[str, Any] = {"first": query.first, "last": query.last, "stored": self._keys.is_stored}
-        document |= {"total": total, "lines": lines, "next_offset": next_offset}
-        if warning := note_of(total) or _unmatched(query, total):
-            document["warning"] = warning
-        return json_response(document, headers={"Cache-Control": "no-store"})
+        async with JsonFile(self._ctx.data_dir) as file:
+            async with self._reports:
+                async with open_sums(self._keys.ledger, await self._selection(query, viewer)) as sums:
+                    total, next_offset = await _write_lines(sums, query.grouping(is_paged=True), file)
+                if not total["requests"]:
+                    await self._check_names(query, viewer)
+            document: dict[str, Any] = {"first": query.first, "last": query.last, "stored": self._keys.is_stored}
+            document |= {"total": total, "next_offset": next_offset}
+            if warning := note_of(total) or _unmatched(query, total):
+                document["warning"] = warning
+            await file.send(request, document)
 
     @_operation(f"{PATH}.csv", "The spend as CSV", "text/csv")
     async def export(self, request: Request) -> None:
         """The lines as a file. If an error follows its first piece, the answer stays unfinished."""
         viewer = Viewer(self._ctx, self._keys, request)
         query = _with_period(request.query_as(SpendQuery))
-        file = _CsvFile(request, query)
-        async with self._exports, self._sums(query, viewer) as sums:
-            await sums.in_pieces(query.grouping(is_paged=False), file.send)
+        file = CsvFile(request, query)
+        async with self._exports:
+            async with open_sums(self._keys.ledger, await self._selection(query, viewer)) as sums:
+                await sums.in_pieces(query.grouping(is_paged=False), file.send)
+            if not file.has_begun:
+                await self._check_names(query, viewer)
         await file.send([], is_last=True)
 
     async def page(self, request: Request) -> Mapping[str, Any]:
@@ -103,12 +99,16 @@ class SpendRoutes:
         asked = {name: request.query[name] for name in SpendQuery.model_fields if request.query.get(name)}
         try:
             query = _with_period(SpendQuery.model_validate(asked))
-            async with self._reports, self._sums(query, viewer) as sums:
-                total = await _total(sums)
-                # With very many customers, their tables would keep the rest of the page waiting.
-                linked = ("customer", "tag") if "by" not in asked and await sums.has_many_labels() else ()
-                columns = query.by if "by" in asked else [column for column in _TABLES if column not in linked]
-                tables = {column: await _table(sums, query, column) for column in columns}
+            async with self._reports:
+                async with open_sums(self._keys.ledger, await self._selection(query, viewer)) as sums:
+                    labelled = 1 if "by" in asked else await sums.labelled_count()
+                    # With very many customers, their tables would keep the rest of the page waiting.
+                    linked = _LABELS if labelled is None else ()
+                    shown = [column for column in _TABLES if labelled or column not in _LABELS]
+                    columns = query.by if "by" in asked else shown
+                    total, tables = await _tables(sums, query, columns)
+                if not total["requests"]:
+                    await self._check_names(query, viewer)
         except ValidationError as error:
             return {**role, "asked": asked, "fault": _fault_of(error)}
         except HttpProblem as problem:
@@ -131,41 +131,41 @@ class SpendRoutes:
             "export": {
                 "query": urlencode(filters | {"by": ",".join(query.by if "by" in asked else by)}),
                 "details": urlencode(filters | {"by": ",".join(by + _DETAILS)}) if has_details else "",
-                "name": _file_name(query),
+                "name": file_name_of(query),
             },
         }
 
-    @asynccontextmanager
-    async def _sums(self, query: SpendQuery, viewer: Viewer) -> AsyncIterator[Sums]:
-        ledger = self._keys.ledger
-        if ledger.postgres is None:
-            yield MemorySums(ledger.in_memory(), await self._selection(query, viewer))
-            return
-        await ledger.flush()
-        async with postgres_sums(ledger.postgres, await self._selection(query, viewer)) as sums:
-            yield sums
-
     async def _selection(self, query: SpendQuery, viewer: Viewer) -> Selection:
+        ledger = self._keys.ledger
+        if ledger.postgres is not None:
+            await ledger.flush()
         first, last = query.period()
-        seen = self._seen(await self._keys.ledger.payers(first, last), viewer)
-        await self._check_names(query, viewer, seen)
-        payers = {
-            payer: owner
-            for payer, owner in seen.items()
-            if all(getattr(query, column) in ("", _name(column, payer, owner)) for column in _NAMES)
-        }
-        at_zero = await self._keys.ledger.models_at_zero(first, last)
-        not_free = [model for model in at_zero if not self._price_of(model).is_free]
-        return Selection(first, last, payers, not_free, **query.model_dump(include=set(_UNMATCHED)))
+        at_zero = await ledger.models_at_zero(first, last)
+        return Selection(
+            first,
+            last,
+            sight=await viewer.sight(),
+            key_ids=await self._key_ids(query),
+            owners=dict(self._keys.owners),
+            not_free=[model for model in at_zero if not self._price_of(model).is_free],
+            **query.model_dump(include={"team", *_UNMATCHED}),
+        )
 
-    def _seen(self, payers: Collection[Payer], viewer: Viewer) -> dict[Payer, Owner]:
-        return {payer: Owner(*self._keys.owner_of(payer.key)) for payer in payers if viewer.sees(payer.team, payer.key)}
+    async def _key_ids(self, query: SpendQuery) -> set[str] | None:
+        """The ids that pass the query's filters on keys, or None if it has none."""
+        passing = [{query.key_id}] if query.key_id else []
+        if query.key:
+            passing.append(await self._keys.ledger.ids_named(query.key))
+        if query.person:
+            tags = [tag for tag, (person, _) in self._keys.owners.items() if person == query.person]
+            passing.append(await self._keys.ledger.ids_tagged(tags))
+        return set.intersection(*passing) if passing else None
 
-    async def _check_names(self, query: SpendQuery, viewer: Viewer, seen: Mapping[Payer, Owner]) -> None:
-        """Raise `HttpProblem` 404 for a name that means nothing, so that nobody takes $0 for its spend."""
+    async def _check_names(self, query: SpendQuery, viewer: Viewer) -> None:
+        """For an empty report: raise `HttpProblem` 404 for a name that means nothing, so that nobody takes it as $0."""
         for column in _NAMES:
             name = getattr(query, column)
-            if not name or any(_name(column, *each) == name for each in seen.items()):
+            if not name:
                 continue
             # Another host may have created it a moment ago.
             await self._keys.refresh()
@@ -186,62 +186,68 @@ class SpendRoutes:
 
     async def _had_spend(self, column: str, name: str, viewer: Viewer) -> bool:
         """Whether the caller could see the name in a report of another period."""
-        if column == "person":
-            return viewer.is_admin and self._keys.has_had_key(name)
-        seen = self._seen(await self._keys.ledger.payers(), viewer)
-        return any(_name(column, *each) == name for each in seen.items())
+        if column == "person" and viewer.is_admin:
+            return self._keys.has_had_key(name)
+        selection = await self._selection(SpendQuery.model_validate({column: name}), viewer)
+        async with open_sums(self._keys.ledger, replace(selection, first=date.min, last=date.max)) as sums:
+            (total,) = await sums.tables(Grouping())
+        return bool(total)
 
 
-class _CsvFile:
-    """The answer of an export. It begins with its first piece, so that an earlier error gets its own status."""
+async def _write_lines(sums: Sums, grouping: Grouping, file: JsonFile) -> tuple[Row, int | None]:
+    """Returns the report's total, and the offset of the next rows if there are more."""
+    if grouping.limit is not None:
+        total, rows = await sums.tables(Grouping(), _with_one_more(grouping))
+        await file.add(rows[: grouping.limit])
+        return total_of(total), _next_offset(grouping, rows)
+    skipped_count = 0
+    totals: list[Row] = []
 
-    def __init__(self, request: Request, query: SpendQuery) -> None:
-        self._send = request.send
-        self._query = query
-        self._has_begun = False
+    async def take(rows: list[Row]) -> None:
+        nonlocal skipped_count
+        totals[:] = [total_of([*totals, *rows])]
+        skipped = min(len(rows), grouping.offset - skipped_count)
+        skipped_count += skipped
+        await file.add(rows[skipped:])
 
-    async def send(self, rows: list[Row], *, is_last: bool = False) -> None:
-        text = csv_of(rows, self._query.by)
-        if not self._has_begun:
-            self._has_begun = True
-            text = csv_head(self._query.by) + text
-            headers = [
-                (b"content-type", b"text/csv; charset=utf-8"),
-                (b"content-disposition", f'attachment; filename="{_file_name(self._query)}"'.encode()),
-                (b"cache-control", b"no-store"),
-            ]
-            await self._send({"type": "http.response.start", "status": 200, "headers": headers})
-        await self._send({"type": "http.response.body", "body": text.encode(), "more_body": not is_last})
+    await sums.in_pieces(grouping._replace(offset=0), take)
+    return total_of(totals), None
 
 
-async def _total(sums: Sums) -> Row:
-    rows = await sums.rows(Grouping())
-    return rows[0] if rows else row_of({}, [0] * len(SUMMED))
+async def _tables(sums: Sums, query: SpendQuery, columns: Sequence[Column]) -> tuple[Row, dict[Column, Any]]:
+    """The total and the tables of the page. That of the days has them all, the newest first."""
+    paged = Grouping((), query.sort or "cost", query.limit or ROWS_SHOWN, query.offset)
+    groupings = [
+        Grouping(("day",)) if column == "day" else _with_one_more(paged)._replace(by=_by(column)) for column in columns
+    ]
+    total, *found = await sums.tables(Grouping(), *groupings)
+    tables = {column: _table(column, paged, rows) for column, rows in zip(columns, found, strict=True)}
+    return total_of(total), tables
 
 
-async def _page(sums: Sums, grouping: Grouping) -> tuple[list[Row], int | None]:
-    """The rows, and the offset of the next ones if there are more."""
-    if grouping.limit is None:
-        return await sums.rows(grouping), None
-    rows = await sums.rows(grouping._replace(limit=grouping.limit + 1))
-    return rows[: grouping.limit], grouping.offset + grouping.limit if len(rows) > grouping.limit else None
-
-
-async def _table(sums: Sums, query: SpendQuery, column: Column) -> dict[str, Any]:
-    """One table of the page. That of the days has them all, the newest first."""
+def _table(column: Column, paged: Grouping, found: list[Row]) -> dict[str, Any]:
     if column == "day":
-        return {"rows": (await sums.rows(Grouping(("day",))))[::-1], "has_names": True}
-    limit = query.limit or ROWS_SHOWN
-    grouping = Grouping(_PERSON if column in _PERSON else (column,), query.sort or "cost", limit, query.offset)
-    rows, next_offset = await _page(sums, grouping)
-    previous_offset = max(0, query.offset - limit) if query.offset else None
-    has_names = any(row[column] for row in rows)
-    return {"rows": rows, "has_names": has_names, "previous_offset": previous_offset, "next_offset": next_offset}
+        return {"rows": found[::-1], "has_names": True}
+    rows = found[: paged.limit]
+    return {
+        "rows": rows,
+        "has_names": any(row[column] for row in rows),
+        "previous_offset": max(0, paged.offset - (paged.limit or 0)) if paged.offset else None,
+        "next_offset": _next_offset(paged, found),
+    }
 
 
-def _name(column: str, payer: Payer, owner: Owner) -> str:
-    """A payer's value of one of `_NAMES`."""
-    return {"key": name_of(payer.key), "key_id": payer.key, "team": payer.team, "person": owner.person}[column]
+def _by(column: Column) -> tuple[Column, ...]:
+    return _PERSON if column in _PERSON else (column,)
+
+
+def _with_one_more(grouping: Grouping) -> Grouping:
+    """One more row shows whether there is a next page."""
+    return grouping._replace(limit=(grouping.limit or 0) + 1)
+
+
+def _next_offset(grouping: Grouping, found: list[Row]) -> int | None:
+    return grouping.offset + grouping.limit if grouping.limit and len(found) > grouping.limit else None
 
 
 def _unmatched(query: SpendQuery, total: Row) -> str:
@@ -261,7 +267,3 @@ def _fault_of(error: ValidationError) -> str:
 def _with_period(query: SpendQuery) -> SpendQuery:
     first, last = query.period()
     return query.model_copy(update={"first": first, "last": last})
-
-
-def _file_name(query: SpendQuery) -> str:
-    return f"gateway-spend-{query.first}-to-{query.last}.csv"

@@ -1,8 +1,8 @@
 """Sums the lines of a spend report that are in memory. `spend_table.py` does the same in Postgres."""
 
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import date
 from itertools import batched, product
 from typing import Final, NamedTuple, Protocol
@@ -10,32 +10,36 @@ from typing import Final, NamedTuple, Protocol
 import trio
 
 from plugins.gateway.admin.spend import SUMMED, Column, Grouping, Row, row_of
-from plugins.gateway.budgets.ledger import UNPRICED, Line, Payer
-from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.budgets.ledger import UNPRICED, Line
+from plugins.gateway.core.key_ids import name_of, tag_in
 
-ROWS_PER_PIECE: Final = 500
+ROWS_PER_PIECE: Final = 1000
 MANY_LINES: Final = 50_000
 
 type TakeRows = Callable[[list[Row]], Awaitable[None]]
 
 
-class Owner(NamedTuple):
-    """The id and the name of the person whose key it is. Both are "" for other keys."""
+class Sight(NamedTuple):
+    """A member sees the lines of the teams that the member leads, and those of the member's own keys."""
 
-    person: str
-    person_name: str
+    teams: Collection[str]
+    key_ids: Collection[str]
 
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """The lines of a report: those of `payers`, from the first day to the last, that pass all filters which are not "".
+    """The lines of a report: those from the first day to the last that pass all filters which are not "" or None.
 
-    `not_free` has the models whose cost is unknown if an earlier release billed their tokens at zero.
+    `owners` has the id and the name of the person with each tag. `not_free` has the models whose cost is unknown if an
+    earlier release billed their tokens at zero.
     """
 
     first: date
     last: date
-    payers: Mapping[Payer, Owner]
+    sight: Sight | None = None
+    key_ids: Collection[str] | None = None
+    team: str = ""
+    owners: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     not_free: Sequence[str] = ()
     model: str = ""
     group: str = ""
@@ -47,7 +51,9 @@ class Selection:
         """Whether the line belongs to the report."""
         return (
             self.first <= line.day <= self.last
-            and (line.key, line.team) in self.payers
+            and (self.sight is None or line.team in self.sight.teams or line.key in self.sight.key_ids)
+            and (self.key_ids is None or line.key in self.key_ids)
+            and self.team in ("", line.team)
             and self.model.lower() in line.model.removeprefix(UNPRICED).lower()
             and self.group in ("", line.group)
             and self.tier in ("", line.tier)
@@ -59,14 +65,14 @@ class Selection:
 class Sums(Protocol):
     """Sums the lines of one selection, as they were at one moment. A row without requests and cost is left out."""
 
-    async def rows(self, grouping: Grouping) -> list[Row]:
-        """One row per combination of the grouping's columns."""
+    async def tables(self, *groupings: Grouping) -> list[list[Row]]:
+        """For each grouping, one row per combination of its columns. One call is quicker than several."""
 
     async def in_pieces(self, grouping: Grouping, take: TakeRows) -> None:
-        """Hand the same rows to `take`, `ROWS_PER_PIECE` at a time."""
+        """Hand a grouping's rows to `take`, `ROWS_PER_PIECE` at a time."""
 
-    async def has_many_labels(self) -> bool:
-        """Whether more than `MANY_LINES` lines have a customer or a tag, so that ranking these takes a while."""
+    async def labelled_count(self) -> int | None:
+        """The number of lines with a customer or a tag. None for more than `MANY_LINES`, which take a while to rank."""
 
 
 class MemorySums:
@@ -75,19 +81,24 @@ class MemorySums:
     def __init__(self, lines: Iterable[Line], selection: Selection) -> None:
         self._unread = filter(selection.finds, lines)
         self._lines: list[Line] = []
-        self._owners = selection.payers
+        self._owners = selection.owners
 
-    async def rows(self, grouping: Grouping) -> list[Row]:
-        return await trio.to_thread.run_sync(self._summed, grouping)
+    async def tables(self, *groupings: Grouping) -> list[list[Row]]:
+        return [await trio.to_thread.run_sync(self._summed, grouping) for grouping in groupings]
 
     async def in_pieces(self, grouping: Grouping, take: TakeRows) -> None:
-        for piece in batched(await self.rows(grouping), ROWS_PER_PIECE, strict=False):
+        (rows,) = await self.tables(grouping)
+        for piece in batched(rows, ROWS_PER_PIECE, strict=False):
             await take(list(piece))
             await trio.lowlevel.checkpoint()
 
-    async def has_many_labels(self) -> bool:
-        """The ledger keeps no more in memory."""
-        return False
+    async def labelled_count(self) -> int | None:
+        """The ledger keeps no more than `MANY_LINES` in memory."""
+        return await trio.to_thread.run_sync(self._count_labelled)
+
+    def _count_labelled(self) -> int:
+        self._lines += self._unread
+        return sum(1 for line in self._lines if line.customer or line.tags)
 
     def _summed(self, grouping: Grouping) -> list[Row]:
         self._lines += self._unread
@@ -115,7 +126,8 @@ class MemorySums:
             case "model":
                 return (line.model.removeprefix(UNPRICED),)
             case "person" | "person_name":
-                return (getattr(self._owners[Payer(line.key, line.team)], column),)
+                person, name = self._owners.get(tag_in(line.key), ("", ""))
+                return (person if column == "person" else name,)
             case _:
                 return (str(getattr(line, column)),)
 

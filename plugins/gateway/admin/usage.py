@@ -1,28 +1,25 @@
 """The document of `/api/gateway/usage`."""
 
-from collections import Counter, defaultdict
 from datetime import date
 from typing import Any, Final
 
+from plugins.gateway.admin.spend import Grouping
+from plugins.gateway.admin.spend_sums import Selection
+from plugins.gateway.admin.spend_table import open_sums
 from plugins.gateway.budgets.ledger import Ledger
-from plugins.gateway.core.key_ids import name_of
-from plugins.gateway.core.usage import NANO
 
 USAGE_LINES_MAX: Final = 1000
+_SHOWN: Final = ("key", "team", "model", "requests", "input_tokens", "output_tokens", "cost_usd")
 
 
 async def usage_of(ledger: Ledger, *, is_stored: bool) -> dict[str, Any]:
     """The ledger, by key and model: since the start, or of all time and all hosts when it is in Postgres."""
-    counted = ("requests", "input_tokens", "output_tokens", "nano_usd", "unpriced_requests")
-    sums: dict[tuple[str, str, str], Counter[str]] = defaultdict(Counter)
-    for line in await ledger.by_day(date.min, date.max):
-        sums[name_of(line.key), line.team, line.model].update({name: getattr(line, name) for name in counted})
-    dearest = sorted(sums.items(), key=lambda item: item[1]["nano_usd"], reverse=True)
+    grouping = Grouping(("key", "team", "model"), "cost", USAGE_LINES_MAX if is_stored else None)
+    await ledger.flush()
+    async with open_sums(ledger, Selection(date.min, date.max)) as sums:
+        (rows,) = await sums.tables(grouping)
     lines = []
-    for (key, team, model), counts in dearest[: USAGE_LINES_MAX if is_stored else None]:
-        nano_usd = counts.pop("nano_usd")
-        unpriced = counts.pop("unpriced_requests")
-        cost_usd = None if unpriced == counts["requests"] else nano_usd / NANO
-        row = {"key": key, "team": team, "model": model, **counts, "cost_usd": cost_usd}
-        lines.append(row | {"unpriced_requests": unpriced} if unpriced else row)
+    for row in rows:
+        names = (*_SHOWN, "unpriced_requests") if row["unpriced_requests"] else _SHOWN
+        lines.append({name: row[name] for name in names})
     return {"since": "all time" if is_stored else "the start", "lines": lines}

@@ -3,6 +3,7 @@
 from typing import Any, Final
 
 from host.api import HttpProblem, PluginContext, Request
+from plugins.gateway.admin.spend_sums import Sight
 from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.keys.people import maker_of
 
@@ -40,6 +41,13 @@ class Viewer:
     def sees(self, team: str, key_id: str) -> bool:
         """Whether the caller may see a key, its spend and its history."""
         return bool(self.role_for(team, key_id))
+
+    async def sight(self) -> Sight | None:
+        """`sees` for the lines of the ledger. None stands for all of them."""
+        if self.is_admin:
+            return None
+        tagged = await self._keys.ledger.ids_tagged([self.tag])
+        return Sight(self.led_teams, {key_id for key_id in tagged if self.sees("", key_id)})
 
     def keys(self) -> list[dict[str, Any]]:
         """The keys that the caller may see and revoke."""

@@ -1,7 +1,7 @@
 """The ledger: requests, tokens and cost by day, key, model, customer and tags."""
 
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
 from itertools import batched, islice, starmap
@@ -12,6 +12,7 @@ import trio
 
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.core.bills import Bill
+from plugins.gateway.core.key_ids import SEPARATOR, name_of, tag_in
 from plugins.gateway.core.labels import NO_LABELS, Labels, without
 
 if TYPE_CHECKING:
@@ -36,10 +37,13 @@ IN_PERIOD: Final = f"(day BETWEEN %(first)s AND %(last)s OR day IS NULL AND {DAY
 """SQL for the rows of `gateway.ledger`. Those of the first releases have no `day`."""
 MAY_BE_UNPRICED: Final = "(nano_usd = 0 AND input_tokens + output_tokens > 0 AND NOT is_zero_checked)"
 """An earlier release billed these tokens at zero, as it did for both free models and unknown prices."""
-_BY_DAY: Final = f"""
-SELECT {DAY}, tenant, team, model, sum(requests)::bigint, sum(input_tokens)::bigint, sum(output_tokens)::bigint,
-       sum(nano_usd)::bigint
-  FROM gateway.ledger WHERE {IN_PERIOD} GROUP BY 1, 2, 3, 4
+IS_UNPRICED: Final = f"starts_with(model, '{UNPRICED}')"
+KEY_NAME: Final = f"split_part(tenant, '{SEPARATOR}', 1)"
+PERSON_TAG: Final = f"reverse(split_part(reverse({KEY_NAME}), '.', 1))"
+"""These three are written as in the ledger's indexes."""
+_UNPRICED_USES: Final = f"""
+SELECT team, model, max({DAY}) FROM gateway.ledger WHERE {IN_PERIOD} AND {IS_UNPRICED} AND requests > 0
+ GROUP BY 1, 2
 """
 
 
@@ -71,26 +75,12 @@ type _Place = tuple[int, str, str, str, str, str, Labels]
 """The day's number, and the other columns of a `Line` that are no amounts."""
 
 
-class DayLine(NamedTuple):
-    """What the key with the id `key` used of one model on one day (UTC)."""
+class UnpricedUse(NamedTuple):
+    """The last day (UTC) on which a team used a model whose price was unknown."""
 
-    day: date
-    key: str
     team: str
     model: str
-    requests: int
-    input_tokens: int
-    output_tokens: int
-    nano_usd: int
-    unpriced_requests: int = 0
-    """The requests whose cost is unknown, and missing in `nano_usd`: none or all of the line."""
-
-
-class Payer(NamedTuple):
-    """A key's id, and a team that it was in when it was billed."""
-
-    key: str
-    team: str
+    day: date
 
 
 class Ledger:
@@ -138,21 +128,31 @@ class Ledger:
         """All lines without Postgres, and else those that it lacks. A thread may read them."""
         return starmap(_line, list(self._lines.items()))
 
-    async def by_day(self, first: date, last: date) -> list[DayLine]:
-        """The lines from the first day to the last, both included."""
+    async def unpriced_uses(self, first: date, last: date) -> list[UnpricedUse]:
+        """Those from the first day to the last, both included."""
         if self.postgres is None:
-            return await trio.to_thread.run_sync(_by_day, self.in_memory(), first, last)
-        await self.flush()
-        rows = await self.postgres.fetch_all(_BY_DAY, {"first": first, "last": last})
-        return [_read(DayLine(*row)) for row in rows]
+            places = (place for place in self._lines if place[3].startswith(UNPRICED))
+            days = {(team, model): _date_of(day) for day, _, team, model, *_ in places}
+            rows = [(*names, day) for names, day in days.items() if first <= day <= last]
+        else:
+            await self.flush()
+            rows = await self.postgres.fetch_all(_UNPRICED_USES, {"first": first, "last": last})
+        return [UnpricedUse(team, model.removeprefix(UNPRICED), day) for team, model, day in rows]
 
-    async def payers(self, first: date = date.min, last: date = date.max) -> set[Payer]:
-        """The payers of the lines from the first day to the last, both included."""
+    async def ids_named(self, name: str) -> set[str]:
+        """The ids of the keys with lines that have or had this name."""
+        return await self._ids(KEY_NAME, name_of, [name])
+
+    async def ids_tagged(self, tags: Collection[str]) -> set[str]:
+        """The ids of the keys with lines whose names end with one of these tags of people."""
+        return await self._ids(PERSON_TAG, tag_in, tags)
+
+    async def _ids(self, expression: str, part_of: Callable[[str], str], parts: Collection[str]) -> set[str]:
         if self.postgres is None:
-            pairs = {place[1:3] for place in self._lines if first <= _date_of(place[0]) <= last}
-            return set(starmap(Payer, pairs))
-        query = f"SELECT DISTINCT tenant, team FROM gateway.ledger WHERE {IN_PERIOD}"
-        return set(starmap(Payer, await self.postgres.fetch_all(query, {"first": first, "last": last})))
+            ids = {place[1] for place in self._lines}
+            return {key_id for key_id in ids if part_of(key_id) in parts}
+        query = f"SELECT DISTINCT tenant FROM gateway.ledger WHERE {expression} = ANY(%s::text[])"
+        return {row[0] for row in await self.postgres.fetch_all(query, (list(parts),))}
 
     async def models_at_zero(self, first: date, last: date) -> list[str]:
         """The models of the lines that `MAY_BE_UNPRICED`."""
@@ -237,18 +237,3 @@ def _line(place: _Place, amounts: Sequence[int]) -> Line:
 @lru_cache(maxsize=512)
 def _date_of(day: int) -> date:
     return _FIRST_DAY + timedelta(day)
-
-
-def _by_day(lines: Iterator[Line], first: date, last: date) -> list[DayLine]:
-    sums: dict[tuple[date, str, str, str], list[int]] = {}
-    for line in lines:
-        if first <= line.day <= last:
-            amounts = line.requests, line.input_tokens, line.output_tokens, line.nano_usd
-            _add_amounts(sums.setdefault(line[:4], [0] * len(amounts)), amounts)
-    return [_read(DayLine._make((*place, *amounts, 0))) for place, amounts in sums.items()]
-
-
-def _read(stored: DayLine) -> DayLine:
-    if not stored.model.startswith(UNPRICED):
-        return stored
-    return stored._replace(model=stored.model.removeprefix(UNPRICED), unpriced_requests=stored.requests)

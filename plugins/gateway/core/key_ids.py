@@ -9,3 +9,8 @@ SEPARATOR: Final = "~"
 def name_of(key_id: str) -> str:
     """The name of the key with this id."""
     return key_id.partition(SEPARATOR)[0]
+
+
+def tag_in(key_id: str) -> str:
+    """The end of a key's name, which is a tag if a person owns the key. See `keys/tags.py`."""
+    return name_of(key_id).rpartition(".")[2]

@@ -13,7 +13,7 @@ from cachetools import FIFOCache
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.budgets.tenants import CUSTOMER, MEMBER
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
-from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.core.key_ids import name_of, tag_in
 from plugins.gateway.keys.clashes import with_twins
 from plugins.gateway.keys.key import (
     GROUPS,
@@ -26,7 +26,7 @@ from plugins.gateway.keys.key import (
     team_of,
 )
 from plugins.gateway.keys.subaccounts import Subaccounts
-from plugins.gateway.keys.tags import tag_in, tags_of
+from plugins.gateway.keys.tags import tags_of
 
 
 class Accounts:

@@ -11,9 +11,9 @@ from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.budgets.tenants import member_tenant
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.bills import Bill
+from plugins.gateway.core.key_ids import tag_in
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.limits import LocalLimits
-from plugins.gateway.keys.tags import tag_in
 
 TEMPORARY: Final = "temporary:"
 """Begins the id of a key for the gateway's own requests, which has no lines in the ledger."""

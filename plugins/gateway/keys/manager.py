@@ -4,7 +4,7 @@ Keys are in memory and, with storage, in Postgres. A key has 256 random bits and
 """
 
 import secrets
-from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -19,7 +19,7 @@ from plugins.gateway.budgets.postgres_book import PostgresBook
 from plugins.gateway.budgets.pruning import run_pruning
 from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.config.settings import LimitedSettings
-from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.core.key_ids import name_of, tag_in
 from plugins.gateway.keys.admission import NOT_LOADED, Admission, Key, account_of, period_of
 from plugins.gateway.keys.billing import TEMPORARY, Billing
 from plugins.gateway.keys.clashes import is_mere_copy, sentence_about
@@ -36,7 +36,6 @@ from plugins.gateway.keys.postgres_records import RECORD_THAT_KEYS_EXISTED, Post
 from plugins.gateway.keys.stored_keys import KeyLimits as KeyLimits
 from plugins.gateway.keys.stored_keys import NewKey as NewKey
 from plugins.gateway.keys.stored_keys import end_of_overlap
-from plugins.gateway.keys.tags import tag_in
 from plugins.gateway.keys.teams import TeamManager, limits_of
 from plugins.gateway.workers import Workers
 
@@ -186,6 +185,11 @@ class KeyManager:
         # Another host may have stored the same groups a moment ago, so this worker loads them in either case.
         async with self.changing() if is_newest else self._loading:
             await self._memberships.load()
+
+    @property
+    def owners(self) -> Mapping[str, tuple[str, str]]:
+        """The id and the name of the person with each tag."""
+        return self._admission.owners
 
     def has_had_key(self, person_id: str) -> bool:
         """Whether this person owns a key, or once did."""

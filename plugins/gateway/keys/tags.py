@@ -7,8 +7,6 @@ import hashlib
 from collections.abc import Container
 from typing import Final
 
-from plugins.gateway.core.key_ids import name_of
-
 TAG_CHARS: Final = 10
 
 
@@ -18,11 +16,6 @@ def tags_of(person_id: str, retired: Container[str]) -> list[str]:
     while tags[-1] in retired:
         tags.append(_hashed(f"{person_id}\0{len(tags)}"))
     return tags
-
-
-def tag_in(key_id: str) -> str:
-    """The end of a key's name, which is a tag if a person owns the key."""
-    return name_of(key_id).rpartition(".")[2]
 
 
 def _hashed(text: str) -> str:
