@@ -38,6 +38,8 @@ class Sweep:
         self.watched: list[Watched] = []
         """The processes whose cost counts. `started` adds to it, and a part may add a browser."""
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("QUARTET_")}
+        # An installation has its bytecode cached.
+        self.environment.pop("PYTHONDONTWRITEBYTECODE", None)
         self.environment["PYTHONPATH"] = str(checkout)
 
     @contextmanager
