@@ -66,12 +66,13 @@ def board_as_page_reads_it(folder: Path, name: str) -> Any:
 def workbook_sheets(content: bytes) -> list[list[list[str]]]:
     """The cells of an xlsx file as texts, by sheet and row."""
     with zipfile.ZipFile(BytesIO(content)) as book:
-        texts = ["".join(item.itertext()) for item in ElementTree.fromstring(book.read("xl/sharedStrings.xml"))]
+        shared = book.read("xl/sharedStrings.xml") if "xl/sharedStrings.xml" in book.namelist() else "<sst/>"
+        texts = ["".join(item.itertext()) for item in ElementTree.fromstring(shared)]
         names = sorted(name for name in book.namelist() if name.startswith("xl/worksheets/sheet"))
         sheets = [ElementTree.fromstring(book.read(name)) for name in names]
 
     def text_of(cell: ElementTree.Element) -> str:
-        value = cell.findtext("{*}v", "")
+        value = "".join(cell.itertext())
         return texts[int(value)] if cell.get("t") == "s" else value
 
     return [[[text_of(cell) for cell in row] for row in sheet.iterfind(".//{*}row")] for sheet in sheets]

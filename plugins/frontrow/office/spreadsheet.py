@@ -1,19 +1,18 @@
 """The journal as a workbook for Excel and LibreOffice, with real dates and sums, and texts that stay texts."""
 
-import heapq
-from collections.abc import AsyncIterable, AsyncIterator, Iterable, Sequence
-from datetime import datetime
-from io import BytesIO
-from typing import Any, Final
-
-import trio
-import xlsxwriter  # type: ignore[import-untyped]
+import sqlite3
+from collections.abc import AsyncGenerator, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import aclosing, closing
+from itertools import batched
+from typing import Final
 
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.office.money import JournalRow, Summary, add_to
+from plugins.frontrow.office.xlsx import PER_CENT, SUMS, Bold, Cell, Number, Row, Sheet, row_of, workbook_of
 from plugins.frontrow.orders.invoices import Invoice
+from plugins.frontrow.pacing import paced
 
-MEDIA_TYPE: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+_ROWS_PER_PAGE: Final = 250
 HEADINGS: Final = (
     ("Date", 17),
     ("Performance", 30),
@@ -40,8 +39,6 @@ INVOICE_HEADINGS: Final = (
     ("Currency", 9),
     ("Order", 38),
 )
-PLAIN: Final = {"strings_to_formulas": False, "strings_to_urls": False, "strings_to_numbers": False, "in_memory": True}
-"""A name that begins with "=" is no formula, and one like a web address no link."""
 WORDS: Final = (
     *("Journal", "Sums", "Paid", "Refunded", "Balance", "Total", "Invoices", "Invoice", "Credit note"),
     *(heading for heading, _ in (*HEADINGS, *INVOICE_HEADINGS)),
@@ -49,120 +46,92 @@ WORDS: Final = (
 """The words that a translation must cover, besides the payment methods."""
 
 
-async def workbook(
-    pages: AsyncIterable[list[JournalRow]],
-    words: dict[str, str],
-    invoices: Sequence[Invoice] = (),
-    invoice_pages: AsyncIterator[list[Invoice]] | None = None,
-) -> bytes:
+type _Say = Callable[[str], str]
+
+
+def workbook(
+    journal: AsyncGenerator[list[JournalRow]], invoices: AsyncGenerator[list[Invoice]], words: Mapping[str, str]
+) -> AsyncGenerator[bytes]:
     """Sheets with the entries by date, their sums, and the invoices and credit notes. `words` translates headings."""
-    file = BytesIO()
-    found: dict[str, Summary] = {}
-    runs = []
-    async for booked in pages:
-        add_to(found, booked)
-        runs.append(iter(sorted(booked, key=_local_time)))
-    book = xlsxwriter.Workbook(file, PLAIN | {"in_memory": False})
-    writer = _Writer(book, words)
-    # One sort of all rows would let no other thread run.
-    await trio.to_thread.run_sync(writer.add, heapq.merge(*runs, key=_local_time))
-    writer.add_sums(found)
-    await trio.to_thread.run_sync(writer.add_invoices, invoices)
-    while invoice_pages and (page := await anext(invoice_pages, None)) is not None:
-        await trio.to_thread.run_sync(writer.add_invoices, page)
-    await trio.to_thread.run_sync(book.close)
-    return file.getvalue()
+
+    def say(word: str) -> str:
+        return words.get(word, word)
+
+    def sheet(name: str, columns: Sequence[tuple[str, int]], pages: AsyncGenerator[Sequence[Row]]) -> Sheet:
+        return Sheet(say(name), [width for _, width in columns], [say(heading) for heading, _ in columns], pages)
+
+    sums: dict[str, Summary] = {}
+    return workbook_of(
+        [
+            sheet("Journal", HEADINGS, _entries_by_date(journal, sums, say)),
+            Sheet(say("Sums"), (24, 14, 14, 14, 14, 14), (), _pages(_sum_lines(sums, say))),
+            sheet("Invoices", INVOICE_HEADINGS, _documents(invoices, say)),
+        ]
+    )
 
 
-async def table(headings: Sequence[str], lines: Sequence[Sequence[str]]) -> bytes:
+def table(headings: Sequence[str], lines: Iterable[Sequence[str]]) -> AsyncGenerator[bytes]:
     """A workbook with one sheet of texts."""
-    file = BytesIO()
-
-    def write() -> None:
-        book = xlsxwriter.Workbook(file, PLAIN)
-        sheet = book.add_worksheet()
-        for row, line in enumerate([headings, *lines]):
-            for column, text in enumerate(line):
-                sheet.write_string(row, column, text, book.add_format({"bold": True}) if row == 0 else None)
-        sheet.set_column(0, len(headings) - 1, 28)
-        sheet.freeze_panes(1, 0)
-        book.close()
-
-    await trio.to_thread.run_sync(write)
-    return file.getvalue()
+    return workbook_of([Sheet("Sheet1", [28] * len(headings), headings, _pages(lines))])
 
 
-def _local_time(row: JournalRow) -> datetime:
-    return row.at.replace(tzinfo=None)
+async def _pages(lines: Iterable[Sequence[Cell]]) -> AsyncGenerator[Sequence[Row]]:
+    for page in batched(lines, _ROWS_PER_PAGE, strict=False):
+        yield list(map(row_of, page))
 
 
-class _Writer:
-    def __init__(self, book: Any, words: dict[str, str]) -> None:
-        self._words = words
-        self._bold = book.add_format({"bold": True})
-        self._time = book.add_format({"num_format": "yyyy-mm-dd hh:mm"})
-        self._rate = book.add_format({"num_format": "0.###%"})
-        self._sums = {n: book.add_format({"num_format": "#,##0" + ("." + "0" * n if n else "")}) for n in (0, 2, 3)}
-        self._sheet: Any = book.add_worksheet(self._say("Journal"))
-        self._totals: Any = book.add_worksheet(self._say("Sums"))
-        self._row = self._invoice_row = 1
-        self._invoices: Any = book.add_worksheet(self._say("Invoices"))
-        for sheet, headings in ((self._sheet, HEADINGS), (self._invoices, INVOICE_HEADINGS)):
-            for column, (heading, width) in enumerate(headings):
-                sheet.write_string(0, column, self._say(heading), self._bold)
-                sheet.set_column(column, column, width)
-            sheet.freeze_panes(1, 0)
+async def _entries_by_date(
+    journal: AsyncGenerator[list[JournalRow]], sums: dict[str, Summary], say: _Say
+) -> AsyncGenerator[Sequence[Row]]:
+    """Sorts in a temporary file, which SQLite deletes. Also counts the entries into `sums`."""
+    with closing(sqlite3.connect("")) as scratch:
+        scratch.execute("CREATE TABLE entries (at text, row text)")
+        scratch.execute("CREATE INDEX entries_by_date ON entries (at)")
+        async with aclosing(journal):
+            async for booked in journal:
+                add_to(sums, booked)
+                rows = await paced((each.at.isoformat(), row_of(_entry_line(each, say))) for each in booked)
+                scratch.executemany("INSERT INTO entries VALUES (?, ?)", rows)
+        cursor = scratch.execute("SELECT row FROM entries ORDER BY at, rowid")
+        while page := cursor.fetchmany(_ROWS_PER_PAGE):
+            yield [row for (row,) in page]
 
-    def add(self, booked: Iterable[JournalRow]) -> None:
-        """Write entries below those that are there."""
-        for each in booked:
-            sheet, row, entry = self._sheet, self._row, each.entry
-            sheet.write_datetime(row, 0, each.at.replace(tzinfo=None), self._time)
-            if each.starts_at is not None:
-                sheet.write_datetime(row, 2, each.starts_at.replace(tzinfo=None), self._time)
-            for column, text in ((1, each.event), (3, each.places), (4, each.buyer), (5, self._say(each.method))):
-                sheet.write_string(row, column, text)
-            sheet.write_number(row, 6, float(entry.tax_rate) / 100, self._rate)
-            for column, amount in ((7, entry.net), (8, entry.tax), (9, entry.gross)):
-                self._write_sum(sheet, row, column, amount, each.currency)
-            sheet.write_string(row, 10, each.currency)
-            sheet.write_string(row, 11, entry.order_id)
-            sheet.write_string(row, 12, each.document)
-            self._row += 1
 
-    def add_invoices(self, invoices: Sequence[Invoice]) -> None:
-        """Write invoices and credit notes below those that are there."""
-        sheet, first = self._invoices, self._invoice_row
-        self._invoice_row += len(invoices)
-        for row, each in enumerate(sorted(invoices, key=lambda each: each.issued_at.replace(tzinfo=None)), first):
-            is_credit, content = each.kind == "credit_note", each.content
-            sheet.write_datetime(row, 0, each.issued_at.replace(tzinfo=None), self._time)
-            kind = self._say("Credit note" if is_credit else "Invoice")
-            texts = each.number, kind, content.get("corrects", ""), content["event"], content["buyer_name"]
-            for column, text in (*enumerate(texts, 1), (7, each.currency), (8, each.order_id)):
-                sheet.write_string(row, column, text)
-            self._write_sum(sheet, row, 6, -each.total if is_credit else each.total, each.currency)
+async def _documents(invoices: AsyncGenerator[list[Invoice]], say: _Say) -> AsyncGenerator[Sequence[Row]]:
+    async with aclosing(invoices):
+        async for page in invoices:
+            page.sort(key=lambda each: each.issued_at.replace(tzinfo=None))
+            yield await paced(row_of(_document_line(each, say)) for each in page)
 
-    def add_sums(self, found: dict[str, Summary]) -> None:
-        """Write the sheet with the sums."""
-        sheet, row = self._totals, 0
-        sheet.set_column(0, 0, 24)
-        sheet.set_column(1, 5, 14)
-        for currency, summary in sorted(found.items()):
-            for column, heading in enumerate((currency, "Paid", "Refunded", "Balance", "Tax", "Net")):
-                sheet.write_string(row, column, self._say(heading), self._bold)
-            taxes = [(f"{self._say('Tax rate')} {rate:f} %", sums) for rate, sums in sorted(summary.taxes.items())]
-            methods = [(self._say(method), sums) for method, sums in sorted(summary.methods.items())]
-            for name, sums in (*taxes, *methods, (self._say("Total"), summary.total)):
-                row += 1
-                sheet.write_string(row, 0, name)
-                for column, amount in enumerate((sums.paid, sums.refunded, sums.balance, sums.tax, sums.net), 1):
-                    self._write_sum(sheet, row, column, amount, currency)
-            row += 2
 
-    def _write_sum(self, sheet: Any, row: int, column: int, amount: int, currency: str) -> None:
-        decimals = decimals_of(currency)
-        sheet.write_number(row, column, amount / 10**decimals, self._sums[decimals])
+def _entry_line(booked: JournalRow, say: _Say) -> Sequence[Cell]:
+    entry = booked.entry
+    about = booked.at, booked.event, booked.starts_at, booked.places, booked.buyer, say(booked.method)
+    rate = Number(float(entry.tax_rate) / 100, PER_CENT)
+    amounts = (_amount(each, booked.currency) for each in (entry.net, entry.tax, entry.gross))
+    return *about, rate, *amounts, booked.currency, entry.order_id, booked.document
 
-    def _say(self, word: str) -> str:
-        return self._words.get(word, word)
+
+def _document_line(document: Invoice, say: _Say) -> Sequence[Cell]:
+    is_credit, content = document.kind == "credit_note", document.content
+    kind = say("Credit note" if is_credit else "Invoice")
+    about = content.get("corrects", ""), content["event"], content["buyer_name"]
+    gross = _amount(-document.total if is_credit else document.total, document.currency)
+    return document.issued_at, document.number, kind, *about, gross, document.currency, document.order_id
+
+
+def _sum_lines(found: dict[str, Summary], say: _Say) -> Iterator[Sequence[Cell]]:
+    for currency, summary in sorted(found.items()):
+        yield [Bold(say(heading)) for heading in (currency, "Paid", "Refunded", "Balance", "Tax", "Net")]
+        taxes = [(f"{say('Tax rate')} {rate:f} %", sums) for rate, sums in sorted(summary.taxes.items())]
+        methods = [(say(method), sums) for method, sums in sorted(summary.methods.items())]
+        for name, sums in (*taxes, *methods, (say("Total"), summary.total)):
+            amounts = sums.paid, sums.refunded, sums.balance, sums.tax, sums.net
+            yield [name, *(_amount(each, currency) for each in amounts)]
+        if currency != max(found):
+            yield ()
+
+
+def _amount(amount: int, currency: str) -> Number:
+    decimals = decimals_of(currency)
+    return Number(amount / 10**decimals, SUMS[decimals])

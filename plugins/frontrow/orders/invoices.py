@@ -6,9 +6,11 @@ moment later, and so does everything that reads or changes the order first. Rehe
 Only a restore leaves gaps, or begins a new series: see `restoring.numbers`.
 """
 
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
+from contextlib import aclosing
 from dataclasses import dataclass
 from datetime import date, datetime
+from itertools import batched
 from typing import Any, Final, Literal
 
 from host.api import Postgres, ServiceError
@@ -17,9 +19,9 @@ from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.orders.details import MARK_CHANGED
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import lock_order
-from plugins.frontrow.pacing import fetch_paced
+from plugins.frontrow.pacing import in_date_order
 from plugins.frontrow.queue_watch import try_each
-from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
+from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of, lines_of_many_in
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.sale.sold_places import read_places, save_places
 from plugins.frontrow.seats.batcher import records
@@ -77,16 +79,18 @@ SELECT number, %s, year, series, nth, order_id, %s, total, content
 """
 _SELECT: Final = "SELECT number, kind, order_id::text, issued_at, content FROM frontrow.invoices"
 _OF_ORDER: Final = f"{_SELECT} WHERE order_id = %s ORDER BY position"
+_NEWEST: Final = f"""
+SELECT newest.* FROM unnest(%s::uuid[]) AS asked (id),
+       LATERAL ({_SELECT} WHERE order_id = asked.id AND kind = 'invoice' ORDER BY position DESC LIMIT 1) AS newest
+"""
 _NUMBERED: Final = f"{_SELECT} WHERE number = ANY(%s) ORDER BY issued_at, position"
 # A day more on both sides: the date depends on the time zone of the place.
 _OF_PERIOD: Final = """
-SELECT number FROM frontrow.invoices
- WHERE number IN (SELECT number FROM frontrow.real_invoices)
-   AND (%(event)s::bigint IS NULL OR order_id IN (SELECT id FROM frontrow.orders WHERE event_id = %(event)s))
-   AND (%(first)s::date IS NULL OR issued_at > %(first)s::date - 1)
-   AND (%(last)s::date IS NULL OR issued_at < %(last)s::date + 2)
- ORDER BY issued_at, position
+SELECT issued_at AS at, position AS key, number FROM frontrow.invoices AS document
+ WHERE EXISTS (SELECT FROM frontrow.real_invoices WHERE number = document.number OFFSET 0)
+   AND issued_at > coalesce(%(first)s::date - 1, '-infinity') AND issued_at < coalesce(%(last)s::date + 2, 'infinity')
 """
+_OF_EVENT: Final = f"{_OF_PERIOD} AND order_id = ANY(ARRAY(SELECT id FROM frontrow.orders WHERE event_id = %(event)s))"
 _IS_BILLED: Final = "known.price > 0 AND (known.state = 'confirmed' OR (known.state, method) = ('unpaid', 'reserved'))"
 _LOCK_ORDER: Final = f"""
 SELECT erased_at IS NOT NULL, event_id FROM frontrow.orders AS known
@@ -192,19 +196,17 @@ class Invoices:
         await self.issue_due(order_id)
         return [_invoice(row) for row in await self._postgres.fetch_all(_OF_ORDER, [order_id])]
 
-    async def of_period(self, event_id: int | None, first: date | None, last: date | None) -> list[Invoice]:
-        """The real documents of an event, or of the days from `first` to `last`, by date."""
-        return [each async for page in self.pages(event_id, first, last) for each in page]
-
-    async def pages(self, event_id: int | None, first: date | None, last: date | None) -> AsyncIterator[list[Invoice]]:
-        """Like `of_period`, some at a time."""
+    async def pages(self, event_id: int | None, first: date | None, last: date | None) -> AsyncGenerator[list[Invoice]]:
+        """The real documents of an event, or of the days from `first` to `last`, by date and some at a time."""
         while await self.issue_due() == AT_ONCE_MAX:
             pass
-        rows = await fetch_paced(self._postgres, _OF_PERIOD, {"event": event_id, "first": first, "last": last})
-        for at in range(0, len(rows), _PAGE):
-            numbers = [row[0] for row in rows[at : at + _PAGE]]
-            found = map(_invoice, await self._postgres.fetch_all(_NUMBERED, [numbers]))
-            yield [each for each in found if (first or date.min) <= each.issued_at.date() <= (last or date.max)]
+        sql = _OF_PERIOD if event_id is None else _OF_EVENT
+        values = {"event": event_id, "first": first, "last": last}
+        async with aclosing(in_date_order(self._postgres, sql, values, first_key=0)) as looks:
+            async for rows in looks:
+                for numbers in batched((number for *_, number in rows), _PAGE, strict=False):
+                    found = map(_invoice, await self._postgres.fetch_all(_NUMBERED, [list(numbers)]))
+                    yield [each for each in found if (first or date.min) <= each.issued_at.date() <= (last or date.max)]
 
     async def is_outdated(self, invoice: Invoice) -> bool:
         """Whether the seller's or the buyer's details have changed since the invoice was issued."""
@@ -261,10 +263,22 @@ def items_of(lines: Iterable[Line]) -> tuple[Item, ...]:
     return tuple(Item(line.places, line.category, line.price, line.tax_rate) for line in lines)
 
 
+async def lock_numbers(connection: Any) -> None:
+    """Lock the numbers of documents until the transaction ends."""
+    await connection.execute(_LOCK)
+
+
 async def prepare_change(connection: Any, order_id: str) -> None:
     """Lock the numbers, and issue the order's invoice if it is due. Call it between locking and changing an order."""
     await connection.execute(_LOCK_FIRST, [order_id])
-    await _issue_due(connection, {order_id: await lines_in(connection, order_id)})
+    await prepare_changes(connection, [order_id])
+
+
+async def prepare_changes(connection: Any, order_ids: Sequence[str]) -> dict[str, list[Line]]:
+    """Like `prepare_change`, for locked orders whose first orders are locked too. Returns their lines."""
+    lines = await lines_of_many_in(connection, order_ids)
+    await _issue_due(connection, lines)
+    return lines
 
 
 async def replace_invoice(connection: Any, order_id: str, billed: Sequence[Item], *, has_new_rates: bool) -> None:
@@ -310,15 +324,23 @@ async def _issue_invoice(connection: Any, order_id: str, more: Mapping[str, Any]
 
 async def issue_credit_note(connection: Any, order_id: str, items: Sequence[Item]) -> str:
     """Credit items of an order, after `prepare_change`. Returns the number, or "" if the order has no invoice."""
-    invoice = await _newest_invoice(connection, order_id)
-    if invoice is None or not total_of(items):
-        return ""
-    content = {**invoice.content, "items": items_to_json(items), "corrects": invoice.number, "refunded": 0}
-    return (await _insert(connection, "credit_note", {order_id: content}))[0]
+    numbers = await issue_credit_notes(connection, {order_id: items})
+    return numbers.get(order_id, "")
+
+
+async def issue_credit_notes(connection: Any, credited: Mapping[str, Sequence[Item]]) -> dict[str, str]:
+    """Like `issue_credit_note`, for several orders. Returns the numbers by order, of those that get one."""
+    order_ids = [order_id for order_id, items in credited.items() if total_of(items)]
+    contents = {}
+    for invoice in map(_invoice, await (await connection.execute(_NEWEST, [order_ids])).fetchall()):
+        items = items_to_json(credited[invoice.order_id])
+        contents[invoice.order_id] = {**invoice.content, "items": items, "corrects": invoice.number, "refunded": 0}
+    numbers = await _insert(connection, "credit_note", contents) if contents else []
+    return dict(zip(contents, numbers, strict=True))
 
 
 async def _issue_due(connection: Any, lines: Mapping[str, Sequence[Line]]) -> None:
-    await connection.execute(_LOCK)
+    await lock_numbers(connection)
     due = [row[0] for row in await (await connection.execute(_TAKE_DUE, [list(lines)])).fetchall()]
     if due:
         details = dict(await (await connection.execute(_DETAILS, [due])).fetchall())

@@ -77,6 +77,13 @@ async def lines_in(connection: Any, order_id: str) -> list[Line]:
     return grouped(await places_in(connection, order_id))
 
 
+async def lines_of_many_in(connection: Any, order_ids: Collection[str]) -> dict[str, list[Line]]:
+    """Like `lines_of`, in the caller's transaction. An order without lines has an empty list."""
+    rows = await (await connection.execute(_PLACES, [list(order_ids)])).fetchall()
+    found = await _by_order(rows)
+    return {order_id: grouped(found.get(order_id, ())) for order_id in order_ids}
+
+
 async def places_of(postgres: Postgres, order_ids: Collection[str]) -> dict[str, list[Line]]:
     """Like `lines_of`, with one line for each single place."""
     return await _by_order(await postgres.fetch_all(_PLACES, [list(order_ids)]))

@@ -10,7 +10,8 @@ from plugins.frontrow.office.app.guard import Guard
 from plugins.frontrow.office.app.inputs import TEXT, Takes, one_of
 from plugins.frontrow.office.app.texts import kind_of, say
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, Guest, find_guests, guests, guests_named
-from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, table
+from plugins.frontrow.office.spreadsheet import table
+from plugins.frontrow.office.xlsx import MEDIA_TYPE
 from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.performances import zone_of
 from plugins.frontrow.tickets.check_in import admissions_of, incidents_of
@@ -64,7 +65,7 @@ class GuestPages:
         found = await guests(self._ctx.postgres, event_id, with_unpaid=True)
         lines = await paced(_line(guest) for guest in found)
         headers = {"content-disposition": f'attachment; filename="frontrow-guests-{event_id}.xlsx"'}
-        return Response(await table(headings, lines), content_type=MEDIA_TYPE, headers=headers)
+        return Response(table(headings, lines), content_type=MEDIA_TYPE, headers=headers)
 
 
 def _line(guest: Guest) -> list[str]:

@@ -17,7 +17,8 @@ from plugins.frontrow.office.app.texts import method_of, say
 from plugins.frontrow.office.money import Summary, add_to, categories, journal
 from plugins.frontrow.office.open_refunds import overpayments
 from plugins.frontrow.office.payouts import SHOWN_MAX, Payout, Payouts
-from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, WORDS, workbook
+from plugins.frontrow.office.spreadsheet import WORDS, workbook
+from plugins.frontrow.office.xlsx import MEDIA_TYPE
 from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.reconciliation import Reconciliation
 from plugins.frontrow.orders.store import NoOrder
@@ -69,9 +70,7 @@ class MoneyPages:
         # The journal names the invoice of the latest sale, too.
         await self._office().orders.invoices.issue_due()
         invoices = self._office().orders.invoices.pages(event_id, first, last)
-        content = await workbook(
-            journal(self._postgres, event_id=event_id, first=first, last=last), words, invoice_pages=invoices
-        )
+        content = workbook(journal(self._postgres, event_id=event_id, first=first, last=last), invoices, words)
         name = f"performance-{event_id}" if event_id is not None else f"{first}-{last}"
         headers = {"content-disposition": f'attachment; filename="frontrow-{name}.xlsx"'}
         return Response(content, content_type=MEDIA_TYPE, headers=headers)

@@ -87,9 +87,8 @@ async def test_export_has_dates_sums_and_no_formulas(organiser, shop):
     assert organiser.page.headers["content-type"].endswith("spreadsheetml.sheet")
     with zipfile.ZipFile(BytesIO(organiser.page.content)) as book:
         sheet = book.read("xl/worksheets/sheet1.xml").decode()
-        texts = book.read("xl/sharedStrings.xml").decode()
     assert "<f>" not in sheet
-    assert {"<t>=1+1</t>", "<t>Zoë</t>", "<t>Main A 1, Main A 2</t>"} <= set(re.findall(r"<t>[^<]*</t>", texts))
+    assert {"=1+1", "Zoë", "Main A 1, Main A 2"} <= set(re.findall(r">([^<]*)</t>", sheet))
     # Paid, a part given back; two tax rates paid, and given back.
     assert sheet.count("<row ") == 1 + 2 + 4
 

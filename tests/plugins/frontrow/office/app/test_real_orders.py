@@ -7,7 +7,7 @@ from html import unescape
 import openpyxl
 
 from plugins.frontrow.office.overview import list_performances
-from plugins.frontrow.office.spreadsheet import MEDIA_TYPE
+from plugins.frontrow.office.xlsx import MEDIA_TYPE
 from tests.plugins.frontrow.office.app.kit import FORGET_RATES, address, exchange, holds_all, sell
 from tests.plugins.frontrow.office.app.rehearsal_kit import theatre as theatre
 from tests.plugins.frontrow.office.app.visitor import OFFICE
