@@ -21,6 +21,8 @@ _APOSTROPHES: Final = re.compile("[\u00b4\u02b9\u02bb\u02bc\u02be\u02bf]")
 _WORD: Final = re.compile(r"\d+|[^\W\d_]+")
 _NUMBER: Final = re.compile(f"[0-9a-f]{{{NUMBER_DIGITS}}}")
 _LOOK_ALIKES: Final = str.maketrans("oil", "011")
+_KEY_LETTERS: Final = 3
+_DIGITS_MAX: Final = 20
 
 
 class Search:
@@ -34,21 +36,56 @@ class Search:
 
     def finds(self, text: str) -> bool:
         """Whether each typed word is in the text. Without a word, nothing is found."""
-        plain, spelled_out = _spellings(text)
-        spellings = (plain, spelled_out, _shortened(" ".join(plain)).split())
+        spellings = _all_spellings(text)
+        plain = spellings[0]
         return bool(self._words) and all(
             short in plain or any(_is_in(word, words) or _is_in(long, words) for words in spellings)
             for word, long, short in self._words
         )
+
+    def keys(self) -> str:
+        """A `tsquery` that matches the `keys_of` each text that it finds, and of few others. Empty without a word."""
+        words = (" | ".join(map(_wanted_keys, dict.fromkeys(spellings))) for spellings in self._words)
+        return " & ".join(f"({word})" for word in words)
 
     def finds_number(self, number: str) -> bool:
         """Whether this short number of a ticket was typed."""
         return self.number == number.replace("-", "").lower()
 
 
+def keys_of(text: str) -> set[str]:
+    """The keys of a text in an index: its initials, its numbers, and every three letters in a row.
+
+    A change to these keys needs a migration that puts all orders into `search_due`.
+    """
+    keys = set()
+    for words in set(map(tuple, _all_spellings(text))):
+        keys.update(f"^{word[0]}" for word in words)
+        keys.update(f"#{word[:_DIGITS_MAX]}" for word in words if word.isdecimal())
+        for letters in "".join(" " if word.isdecimal() else word for word in words).split():
+            keys.update(letters[at : at + _KEY_LETTERS] for at in range(len(letters)))
+    return keys
+
+
 def sort_key(name: str) -> str:
     """Sorts "Åsa" among the names with A."""
     return " ".join(_spellings(name)[0])
+
+
+def _wanted_keys(typed: str) -> str:
+    """The keys that a text has if `_is_in` finds this word."""
+    if len(typed) == 1 and (typed.isascii() or typed.isdecimal()):
+        return f"'^{typed}'"
+    if typed.isdecimal():
+        return f"'#{typed[:_DIGITS_MAX]}':*"
+    if len(typed) < _KEY_LETTERS:
+        return f"'{typed}':*"
+    return " & ".join(f"'{typed[at : at + _KEY_LETTERS]}'" for at in range(len(typed) - _KEY_LETTERS + 1))
+
+
+def _all_spellings(text: str) -> tuple[list[str], list[str], list[str]]:
+    plain, spelled_out = _spellings(text)
+    return plain, spelled_out, _shortened(" ".join(plain)).split()
 
 
 def _spellings(text: str) -> tuple[list[str], list[str]]:

@@ -80,7 +80,7 @@ def digest_of(code: str) -> str:
 def number_of(place: TicketPlace) -> str:
     """The short number that staff can search for, such as "3FA9-C21B". It is no proof of a ticket.
 
-    office/order_search.py computes the same digits in SQL.
+    orders/search_index.py computes the same digits in SQL.
     """
     digits = hashlib.sha256(_packed(place)).hexdigest()[:NUMBER_DIGITS].upper()
     return f"{digits[:4]}-{digits[4:]}"

@@ -231,7 +231,7 @@ async def _orders(office: Office, given: Namespace) -> int:
 
 
 async def _audit(office: Office, given: Namespace) -> int:
-    audit = await office.auditor.check("command")
+    audit = await office.auditor.check("command", is_full=True)
     doubtful = await office.auditor.doubtful_repeats()
     invoices = await office.orders.invoices.doubtful()
     test_payments = await _test_payments(office)

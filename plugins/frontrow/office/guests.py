@@ -1,17 +1,20 @@
 """Builds the guest list of a performance, with one line per ticket."""
 
 import uuid
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import compress
 from typing import Final
+
+import trio
 
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search, sort_key
 from plugins.frontrow.core.ticket_code import TicketPlace, number_of
 from plugins.frontrow.office.order_search import FoundOrder, find_orders, ticket_with_code
 from plugins.frontrow.office.printed import without_labels
-from plugins.frontrow.pacing import paced
+from plugins.frontrow.pacing import fetch_paced, paced
 
 WORDS_CHARS_MAX: Final = 200
 
@@ -29,9 +32,15 @@ SELECT coalesce(nullif(ticket.holder, ''), CASE WHEN booking.buyer NOT LIKE '%% 
   LEFT JOIN frontrow.places AS place ON place.seat_id = seat.id
   LEFT JOIN frontrow.areas AS area ON area.id = ticket.place_id AND ticket.nth > 0
   LEFT JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (ticket.event_id, coalesce(place.tier, area.tier))
- WHERE ticket.event_id = %(event)s AND (%(booking)s::uuid IS NULL OR ticket.booking_id = %(booking)s)
-   AND (%(with_unpaid)s OR NOT ticket.is_unpaid)
- ORDER BY booking.id, ticket.nth
+ WHERE {} ORDER BY booking.id, ticket.nth
+"""
+_OF_EVENT: Final = _GUESTS.format("ticket.event_id = %(event)s AND (%(with_unpaid)s OR NOT ticket.is_unpaid)")
+_OF_BOOKING: Final = _GUESTS.format(
+    "ticket.booking_id = %(booking)s AND ticket.event_id = %(event)s AND (%(with_unpaid)s OR NOT ticket.is_unpaid)"
+)
+_OF_BOOKINGS: Final = f"""
+SELECT guest.* FROM unnest(%(bookings)s::uuid[]) AS asked (id),
+       LATERAL ({_GUESTS.format("ticket.booking_id = asked.id")}) AS guest
 """
 _IS_INVOICE: Final = "SELECT EXISTS (SELECT FROM frontrow.invoices WHERE number = upper(%s))"
 
@@ -94,7 +103,8 @@ async def guests(
     with_unpaid: bool = False,
 ) -> list[Guest]:
     """All guests of an event or of one of its bookings, sorted by name or in seating plan order."""
-    rows = await postgres.fetch_all(_GUESTS, {"event": event_id, "booking": booking_id, "with_unpaid": with_unpaid})
+    values = {"event": event_id, "booking": booking_id, "with_unpaid": with_unpaid}
+    rows = await (postgres.fetch_all(_OF_BOOKING, values) if booking_id else fetch_paced(postgres, _OF_EVENT, values))
     found = await paced(Guest(*row) for row in rows)
     if by_place and booking_id:
         return sorted(found, key=lambda guest: guest.position)
@@ -106,7 +116,11 @@ async def guests(
 
 async def guests_named(postgres: Postgres, among: Sequence[Guest], words: str, event: int | None = None) -> list[Guest]:
     """The guests whose name, place, ticket number or ticket code was typed."""
-    scanned, bare = await ticket_with_code(postgres, words, event), without_labels(words)
+    return await _named(among, words, await ticket_with_code(postgres, words, event))
+
+
+async def _named(among: Sequence[Guest], words: str, scanned: TicketPlace | None) -> list[Guest]:
+    bare = without_labels(words)
     # "Row B, seat 1" is neither seat 12 nor Bob in seat A 1.
     seated = await paced(bare.lower() in (each.place.lower(), f"{each.row} {each.number}".lower()) for each in among)
     searches = [Search(each) for each in {words, bare}]
@@ -122,15 +136,26 @@ async def find_guests(postgres: Postgres, event_id: int, words: str) -> tuple[li
     found: list[tuple[FoundOrder, Guest]] = []
     # The number or code of a ticket that was given back does not stand for the rest of its order.
     bare = without_labels(words)
-    is_ticket = await ticket_with_code(postgres, words) or (
-        Search(bare).number and not await postgres.fetch_value(_IS_INVOICE, [bare])
-    )
+    is_code = await ticket_with_code(postgres, words) is not None
+    is_ticket = is_code or (Search(bare).number and not await postgres.fetch_value(_IS_INVOICE, [bare]))
     for scope in (event_id, None):
         orders, has_more = await find_orders(postgres, words, event_id=scope)
+        parties = await _parties(postgres, [order.id for order in orders])
         for order in orders:
-            party = await guests(postgres, order.event_id, by_place=True, booking_id=order.id, with_unpaid=True)
-            named = await guests_named(postgres, party, words, order.event_id)
+            party = sorted(parties[order.id], key=lambda guest: guest.position)
+            scanned = await ticket_with_code(postgres, words, order.event_id) if is_code else None
+            named = await _named(party, words, scanned)
             found += ((order, guest) for guest in named or ([] if is_ticket else party))
+            await trio.lowlevel.checkpoint()
         if found:
             break
     return found, has_more
+
+
+async def _parties(postgres: Postgres, booking_ids: list[str]) -> dict[str, list[Guest]]:
+    """The guests by booking, with those of unpaid reservations."""
+    parties = defaultdict(list)
+    rows = await fetch_paced(postgres, _OF_BOOKINGS, {"bookings": booking_ids}) if booking_ids else []
+    for guest in await paced(Guest(*row) for row in rows):
+        parties[guest.booking_id].append(guest)
+    return parties

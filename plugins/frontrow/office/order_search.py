@@ -4,18 +4,14 @@ import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from itertools import islice
 from typing import Any, Final
-
-import trio
 
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
-from plugins.frontrow.core.ticket_code import CHARS, ISSUE_SHIFT, NUMBER_DIGITS, BadCode, TicketPlace, decode, digest_of
+from plugins.frontrow.core.ticket_code import CHARS, BadCode, TicketPlace, decode, digest_of
 from plugins.frontrow.office.printed import without_labels
-from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER
-from plugins.frontrow.pacing import fetch_paced
+from plugins.frontrow.orders.search_index import SearchIndex
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import with_local_times
 
@@ -38,51 +34,73 @@ _TABLES: Final = """
 frontrow.orders AS known JOIN frontrow.events AS event ON event.id = known.event_id
 LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
 """
-_OF_EVENT: Final = "(%(event)s::bigint IS NULL OR known.event_id = %(event)s)"
-# Orders that nobody paid are listed only in a search.
-_NEWEST: Final = f"""
-SELECT {_COLUMNS} FROM {_TABLES}
- WHERE {_OF_EVENT} AND known.state NOT IN ('held', 'expired', 'cancelled', 'declined', 'voided')
- ORDER BY known.created_at DESC, known.id LIMIT %(limit)s OFFSET %(offset)s
+# The columns are read for the page alone.
+_PAGE: Final = f"""
+SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = ANY(ARRAY(
+       SELECT id FROM frontrow.orders WHERE {{}} ORDER BY created_at DESC, id LIMIT %(limit)s OFFSET %(offset)s))
+ ORDER BY known.created_at DESC, known.id
 """
+# Orders that nobody paid are listed only in a search.
+_IS_PAID: Final = "state NOT IN ('held', 'expired', 'cancelled', 'declined', 'voided')"
+_NEWEST: Final = _PAGE.format(_IS_PAID)
+_NEWEST_OF_EVENT: Final = _PAGE.format(f"event_id = %(event)s AND {_IS_PAID}")
+_AMONG: Final = _PAGE.format("id = ANY(%(ids)s::uuid[])")
 _IMPORTED: Final = """SELECT uuid_send(booking_id), place_id, nth FROM frontrow.imported_tickets
  WHERE digest = %s ORDER BY event_id = %s DESC, event_id DESC LIMIT 1"""
-# The names are compared in Python. The digest is that of `ticket_code.number_of`; lists of release 0.1.1 have the
-# start of the order's id.
-_CANDIDATES: Final = f"""
-SELECT known.id::text,
-       concat_ws(' ', {buyers.SEARCHED},
-                 CASE WHEN known.buyer NOT LIKE '%% %%' AND known.buyer_name = '' THEN known.buyer END),
-       %(words)s IN (known.buyer, known.payment_id)
-       OR known.id IN (SELECT order_id FROM frontrow.invoices WHERE number = upper(%(bare)s))
-       OR known.id IN (SELECT order_id FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
-                        WHERE translate(upper(code), ' -', '') = translate(upper(%(bare)s), ' -', ''))
-       OR known.area_id IN (SELECT id FROM frontrow.areas WHERE lower(name) = lower(%(words)s))
-       OR known.state NOT IN ('expired', 'cancelled', 'declined', 'voided') AND known.seats && %(seats)s::bigint[]
-       OR %(number)s <> '' AND (starts_with(known.id::text, %(number)s) OR EXISTS (
-          SELECT FROM (SELECT seat_id, 0 FROM frontrow.booking_seats WHERE booking_id = known.id
-                       UNION ALL
-                       SELECT known.area_id, generate_series(1, known.quantity + cardinality(known.nths_given_back))
-                       UNION ALL
-                       SELECT (generate_series(1, issue)::bigint << {ISSUE_SHIFT}) + place_id, nth
-                         FROM frontrow.reissued_tickets WHERE booking_id = known.id
-                      ) AS ticket (place_id, nth)
-           WHERE left(encode(sha256(uuid_send(known.id) || int8send(place_id) || int2send(nth::int2)), 'hex'),
-                      {NUMBER_DIGITS}) = %(number)s))
-  FROM frontrow.orders AS known WHERE {_OF_EVENT} ORDER BY known.created_at DESC, known.id
+# Lists of release 0.1.1 have the start of the order's id as a ticket's number. With OFFSET 0, rows are looked up one
+# by one, whatever the planner expects.
+_BY_REFERENCE: Final = """
+WITH seated AS (
+    SELECT booking_id AS id FROM unnest(%(seats)s::bigint[]) AS seat (id),
+           LATERAL (SELECT booking_id FROM frontrow.booking_seats WHERE seat_id = seat.id OFFSET 0) AS sale
+    UNION ALL
+    SELECT id FROM frontrow.orders WHERE cardinality(%(seats)s::bigint[]) > 0
+       AND (state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured', 'voiding', 'refunding')
+            OR state = 'refunded' AND steps NOT LIKE '%%claimed@%%')
+), named (id, needs_seat) AS (
+    SELECT id, true FROM seated
+    UNION ALL
+    SELECT id, false FROM frontrow.orders WHERE payment_id = %(words)s
+    UNION ALL
+    SELECT order_id, false FROM frontrow.invoices WHERE number = upper(%(bare)s)
+    UNION ALL
+    SELECT order_id, false FROM frontrow.vouchers,
+           LATERAL (SELECT order_id FROM frontrow.voucher_uses WHERE voucher_id = vouchers.id OFFSET 0) AS used
+     WHERE translate(upper(code), ' -', '') = translate(upper(%(bare)s), ' -', '')
+    UNION ALL
+    SELECT known.id, false FROM frontrow.areas, LATERAL (
+           SELECT id FROM frontrow.orders WHERE area_id = areas.id
+              AND event_id = coalesce(%(event)s::bigint, event_id)
+            ORDER BY created_at DESC, id LIMIT %(limit)s) AS known
+     WHERE lower(name) = lower(%(words)s) AND coalesce(areas.event_id = %(event)s, true)
+    UNION ALL
+    SELECT id, false FROM frontrow.orders
+     WHERE id BETWEEN rpad(nullif(%(number)s, ''), 32, '0')::uuid AND rpad(nullif(%(number)s, ''), 32, 'f')::uuid
+)
+SELECT DISTINCT known.created_at, known.id::text
+  FROM named, LATERAL (SELECT * FROM frontrow.orders WHERE id = named.id OFFSET 0) AS known
+ WHERE event_id = coalesce(%(event)s, event_id) AND (NOT needs_seat
+       OR state NOT IN ('expired', 'cancelled', 'declined', 'voided')
+          AND EXISTS (SELECT FROM unnest(seats) AS seat WHERE seat IN (SELECT unnest(%(seats)s::bigint[]))))
+ ORDER BY 1 DESC, 2 LIMIT %(limit)s
 """
 _SEAT_NAMES: Final = """
 lower(concat_ws(' ', place.section, place.row_label, place.number)), lower(seat.label),
 lower(place.section || ' ' || place.row_label || place.number), lower(concat_ws(' ', place.row_label, place.number)),
 lower(place.row_label || place.number), lower(place.row_label || '-' || place.number)
 """
+# Without spaces and dashes, each name of a seat ends in its row and its number.
 _SEATS: Final = f"""
-SELECT seat.id FROM frontrow.places AS place JOIN frontrow.seats AS seat ON seat.id = place.seat_id
+WITH ending AS (
+    SELECT DISTINCT substr(typed, generate_series(1, length(typed) + 1)) AS text
+      FROM unnest(ARRAY[%(words)s, %(bare)s]::text[]) AS given, translate(lower(given), ' -', '') AS typed
+)
+SELECT seat.id FROM ending,
+       LATERAL (SELECT * FROM frontrow.places
+                 WHERE translate(lower(row_label || number), ' -', '') = ending.text OFFSET 0) AS place,
+       LATERAL (SELECT * FROM frontrow.seats WHERE id = place.seat_id OFFSET 0) AS seat
  WHERE (%(event)s::bigint IS NULL OR seat.event_id = %(event)s)
    AND ARRAY[lower(%(words)s), lower(%(bare)s)] && ARRAY[{_SEAT_NAMES}]
-"""
-_FIND_ALL: Final = f"""
-SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = ANY(%s::uuid[]) ORDER BY known.created_at DESC, known.id
 """
 _FIND: Final = f"SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = %s"
 # A name that several sections have is none.
@@ -134,19 +152,15 @@ async def find_orders(
 ) -> tuple[list[FoundOrder], bool]:
     """The newest orders with these words, in any state, and whether there are more. Without words, the paid ones."""
     words = " ".join(words.split())
+    wanted = {"limit": limit + 1, "offset": page * limit}
     if not words:
-        rows = await postgres.fetch_all(_NEWEST, {"event": event_id, "limit": limit + 1, "offset": page * limit})
+        sql = _NEWEST if event_id is None else _NEWEST_OF_EVENT
+        rows = await postgres.fetch_all(sql, wanted | {"event": event_id})
     elif order_id := await _order_named(postgres, words, event_id):
         rows = await postgres.fetch_all(_FIND, [order_id])
     else:
-        values = {"event": event_id, "words": words, "bare": (bare := without_labels(words))}
-        seats = [row[0] for row in await postgres.fetch_all(_SEATS, values)]
-        # The seat "B 1" is no search for Bob at bob1@example.org.
-        search = Search("" if seats else words)
-        number = "" if seats else Search(bare).number
-        candidates = await fetch_paced(postgres, _CANDIDATES, values | {"seats": seats, "number": number})
-        ids = await trio.to_thread.run_sync(_matching, search, candidates, page * limit, limit + 1)
-        rows = await postgres.fetch_all(_FIND_ALL, [ids])
+        ids = await _matching(postgres, words, event_id, (page + 1) * limit + 1)
+        rows = await postgres.fetch_all(_AMONG, wanted | {"ids": ids})
     return await _with_lines(postgres, rows[:limit]), len(rows) > limit
 
 
@@ -184,9 +198,17 @@ async def _order_named(postgres: Postgres, words: str, event_id: int | None) -> 
         return None
 
 
-def _matching(search: Search, candidates: Sequence[Any], skipped: int, count: int) -> list[str]:
-    found = (order_id for order_id, names, is_named in candidates if is_named or search.finds(names))
-    return list(islice(found, skipped, skipped + count))
+async def _matching(postgres: Postgres, words: str, event_id: int | None, count: int) -> list[str]:
+    """Ids of orders with these words. The newest `count` of all such orders are among them."""
+    bare = without_labels(words)
+    values = {"event": event_id, "words": words, "bare": bare}
+    seats = [row[0] for row in await postgres.fetch_all(_SEATS, values)]
+    # The seat "B 1" is no search for Bob at bob1@example.org.
+    search = Search("" if seats else words)
+    number = "" if seats else Search(bare).number
+    referred = await postgres.fetch_all(_BY_REFERENCE, values | {"seats": seats, "number": number, "limit": count})
+    named = await SearchIndex(postgres).newest(search, words, number, event_id, count)
+    return [*named, *(order_id for _, order_id in referred)]
 
 
 async def _with_lines(postgres: Postgres, rows: list[Any]) -> list[FoundOrder]:

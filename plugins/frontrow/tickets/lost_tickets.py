@@ -14,6 +14,7 @@ from pydantic import Field
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, TokenBucket, client_in, json_response
 from plugins.frontrow.mail_addresses import AddressText
 from plugins.frontrow.models import StrictBody
+from plugins.frontrow.orders.search_index import ADDRESS_DIGEST, WITH_ADDRESS
 
 ORDERS_MAX: Final = 10
 """One address gets so many e-mails per day at most, for its next performances. The page names this number."""
@@ -22,10 +23,9 @@ VISITOR_PER_S: Final = 1 / 60
 VISITORS_MAX: Final = 10_000
 AT_ONCE_MAX: Final = 100
 
-_DIGEST: Final = "sha256(convert_to(lower({0}), 'UTF8'))"
 # A repeated request writes too, so that its time does not tell of the first one.
 _ASK: Final = f"""
-INSERT INTO frontrow.ticket_requests AS known (digest) VALUES ({_DIGEST.format("%s::text")})
+INSERT INTO frontrow.ticket_requests AS known (digest) VALUES ({ADDRESS_DIGEST.format("%s::text")})
     ON CONFLICT (digest) DO UPDATE SET try_at = known.try_at
 """
 _TAKE: Final = """
@@ -44,8 +44,9 @@ SELECT id, 'tickets' FROM (
       FROM frontrow.orders AS paid LEFT JOIN frontrow.performances AS known USING (event_id)
      WHERE EXISTS (SELECT FROM frontrow.valid_tickets WHERE booking_id = paid.id) AND known.cancelled_at IS NULL
        AND coalesce(ends_at, starts_at + interval '1 day', archived_at, 'infinity') > now()
-       AND {_DIGEST.format("buyer_email")} = ANY(%s)
-) AS found WHERE nth <= %s
+       AND paid.id = ANY({WITH_ADDRESS.format("%(digests)s::bytea[]")})
+       AND {ADDRESS_DIGEST.format("buyer_email")} = ANY(%(digests)s)
+) AS found WHERE nth <= %(most)s
    AND NOT EXISTS (SELECT FROM frontrow.mails WHERE booking_id = found.id AND kind = 'tickets' AND state = 'due')
 """
 
@@ -93,5 +94,5 @@ class LostTickets:
         async with self._ctx.postgres.transaction() as connection:
             taken = await (await connection.execute(_TAKE, [AT_ONCE_MAX])).fetchall()
             if taken:
-                await connection.execute(_SEND, [[row[0] for row in taken], ORDERS_MAX])
+                await connection.execute(_SEND, {"digests": [row[0] for row in taken], "most": ORDERS_MAX})
         return len(taken)

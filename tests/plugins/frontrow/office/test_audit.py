@@ -9,11 +9,12 @@ import structlog
 import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
-from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS
-from plugins.frontrow.office.audit import Auditor
+from plugins.frontrow.core.sale_invariants import COUNT_ALL, COUNT_CHANGES, SALE_INVARIANTS
+from plugins.frontrow.office.audit import _SCOPES, _TAKE_CHANGES, Auditor
 from plugins.frontrow.seats.wall_clock import WallClock
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
+from tests.plugins.frontrow.sizes_kit import add_orders, counting_rows
 from tests.plugins.frontrow.visitors import client_of, only_loopback
 from tests.waiting import eventually
 
@@ -138,13 +139,81 @@ def test_every_invariant_is_broken_once():
     assert set(BREAKERS) == {statement.name for statement in SALE_INVARIANTS}
 
 
-async def test_each_sees_what_breaks_it(shop):
+# Each changes one table, in a way that the faults above do not.
+FURTHER_FAULTS = (
+    "DELETE FROM frontrow.booking_seats WHERE released_at IS NULL",
+    "UPDATE frontrow.booking_seats SET released_at = NULL",
+    "UPDATE frontrow.booking_areas SET quantity = 1",
+    "DELETE FROM frontrow.bookings WHERE buyer = 'cy'",
+    "UPDATE frontrow.bookings SET buyer = 'eve'",
+    "UPDATE frontrow.bookings SET state = 'void'",
+    "UPDATE frontrow.seats SET booking_id = gen_random_uuid() WHERE position = 7",
+    "UPDATE frontrow.seats SET event_id = NULL WHERE position = 7",
+    "UPDATE frontrow.events SET places_per_buyer_max = 1",
+    "UPDATE frontrow.events SET seats_planned = 1",
+    "UPDATE frontrow.orders SET seats = '{}'",
+    "UPDATE frontrow.outbox SET kind = 'other'",
+    "UPDATE frontrow.refunds SET items = '[]'",
+    "DELETE FROM frontrow.refunds",
+    "DELETE FROM frontrow.sold_places",
+)
+RARE_FAULTS = (
+    "TRUNCATE frontrow.refunds",
+    "INSERT INTO frontrow.lost_numbers VALUES ('invoice', 2000, '', 5)",
+    "DELETE FROM frontrow.invoices WHERE kind = 'invoice' AND nth = 1",
+)
+
+
+async def broken_by(connection, sql):
+    """What the full count and the count of the changes find after a fault, and whether the audit would count all."""
+    async with connection.transaction(force_rollback=True):
+        for statement in sql.split(";"):
+            await connection.execute(statement)
+        is_all, *scopes = await (await connection.execute(_TAKE_CHANGES)).fetchone()
+        found = []
+        for count, values in ((COUNT_ALL, None), (COUNT_CHANGES, dict(zip(_SCOPES, scopes, strict=True)))):
+            row = await (await connection.execute(count, values)).fetchone()
+            found.append({statement.name for statement, count in zip(SALE_INVARIANTS, row, strict=True) if count})
+        return *found, is_all
+
+
+async def test_each_sees_what_breaks_it_among_all_rows_and_among_the_changes(shop):
     """One fault after the other in one database, each undone."""
-    for name, sql in BREAKERS.items():
-        async with shop.front_row.ctx.postgres.transaction() as connection:
-            for statement in sql.split(";"):
-                await connection.execute(statement)
-            row = await (await connection.execute(COUNT_ALL)).fetchone()
-            found = {statement.name for statement, count in zip(SALE_INVARIANTS, row, strict=True) if count}
-            assert name in found, name
-            raise psycopg.Rollback
+    await shop.front_row.orders.invoices.issue_due()
+    assert (await shop.front_row.office.auditor.check("test"))["verdict"] == "holds"
+    async with shop.front_row.ctx.postgres.transaction() as connection:
+        for name, sql in (*BREAKERS.items(), *((None, sql) for sql in (*FURTHER_FAULTS, *RARE_FAULTS))):
+            of_all, of_changes, counts_all = await broken_by(connection, sql)
+            assert name in of_all if name else of_all, sql
+            assert counts_all if sql in RARE_FAULTS or name == "invoices_add_up" else of_changes == of_all, sql
+        raise psycopg.Rollback
+
+
+async def test_fault_stays_in_each_audit_until_it_is_repaired(shop):
+    auditor, postgres = shop.front_row.office.auditor, shop.front_row.ctx.postgres
+    verdicts = []
+    for change in (0, 1, 0, -1):
+        if change:
+            await postgres.execute("UPDATE frontrow.areas SET sold = sold + %s", [change])
+        verdicts.append((await auditor.check("test"))["verdict"])
+    assert verdicts == ["holds", "broke", "broke", "holds"]
+
+
+async def test_fault_that_has_bypassed_the_triggers_is_found_when_no_full_audit_is_kept(shop, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.office.audit.AUDITS_KEPT", 2)
+    auditor, postgres = shop.front_row.office.auditor, shop.front_row.ctx.postgres
+    await auditor.check("test", is_full=True)
+    await postgres.execute("ALTER TABLE frontrow.areas DISABLE TRIGGER USER")
+    await postgres.execute("UPDATE frontrow.areas SET sold = sold + 1")
+    assert [(await auditor.check("test"))["verdict"] for _ in range(3)] == ["holds", "holds", "broke"]
+
+
+async def test_audit_reads_the_changed_orders_and_not_the_others(shop):
+    await add_orders(shop, ["Ann"] * 3000)
+    await shop.front_row.office.auditor.check("test")
+    await shop.front_row.ctx.postgres.execute("VACUUM frontrow.unaudited")
+    await shop.pay(await shop.order(7, buyer="eve"))
+    async with counting_rows(shop) as counted:
+        auditor = Auditor(counted.postgres, structlog.get_logger(), 60.0, WallClock())
+        assert (await auditor.check("test"))["verdict"] == "holds"
+    assert counted.rows < 1000

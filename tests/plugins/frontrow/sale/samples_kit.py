@@ -23,7 +23,8 @@ AGE = "UPDATE frontrow.demo_sales SET created_at = created_at - interval '31 min
 ALL_REPORTED = """
 SELECT bool_and((SELECT count(*) FROM frontrow.payment_events WHERE order_id = orders.id) >= 2) FROM frontrow.orders
 """
-TABLES = "SELECT tablename FROM pg_tables WHERE schemaname = 'frontrow' AND tablename NOT IN ('audits', 'relay_turn')"
+TABLES = """SELECT tablename FROM pg_tables WHERE schemaname = 'frontrow'
+               AND tablename NOT IN ('audits', 'unaudited', 'search_due', 'search_keys', 'relay_turn')"""
 
 
 @asynccontextmanager
