@@ -233,7 +233,10 @@ async def lose_voucher(connection: Any, voucher_id: int) -> CancelledOrder | Non
 
 # The amounts of an order that keeps its state.
 
-_SET_REFUNDED: Final = "UPDATE frontrow.orders SET refunded = %s, changed_at = clock_timestamp() WHERE id = %s"
+_SET_REFUNDED: Final = """
+UPDATE frontrow.orders AS known SET refunded = given.refunded, changed_at = clock_timestamp()
+  FROM unnest(%s::uuid[], %s::bigint[]) AS given (id, refunded) WHERE known.id BETWEEN given.id AND given.id
+"""
 _LOWER_PRICE: Final = "UPDATE frontrow.orders SET price = price - %s WHERE id = %s"
 # Names on tickets go with their seats. Those of an area stay at their numbers.
 _CHANGE_PLACES: Final = """
@@ -247,9 +250,9 @@ UPDATE frontrow.orders AS known
 """
 
 
-async def set_refunded(connection: Any, order_id: str, refunded: int) -> None:
-    """Store the sum of a locked order's done refunds. Unlike a step, this may lower it: a bank can reject a refund."""
-    await connection.execute(_SET_REFUNDED, [refunded, order_id])
+async def set_refunded(connection: Any, sums: Mapping[str, int]) -> None:
+    """Store the sums of locked orders' done refunds. Unlike a step, this may lower one: a bank can reject a refund."""
+    await connection.execute(_SET_REFUNDED, [list(sums), list(sums.values())])
 
 
 async def lower_price(connection: Any, order_id: str, amount: int) -> None:

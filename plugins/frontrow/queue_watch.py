@@ -20,7 +20,17 @@ QUIET_TICKS: Final = 5
 """The ticks between two looks while this process does not use the database."""
 
 Queue = Literal[
-    "outbox", "deliveries", "orders", "refunds", "invoices", "mails", "cancellations", "reservations", "lost_tickets"
+    "outbox",
+    "deliveries",
+    "orders",
+    "refunds",
+    "invoices",
+    "mails",
+    "cancellations",
+    "reservations",
+    "lost_tickets",
+    "search",
+    "bulk_jobs",
 ]
 WaitForWork = Callable[[], Awaitable[None]]
 
@@ -35,6 +45,8 @@ _HAS_WORK: Final[dict[Queue, str]] = {
     "invoices": "SELECT EXISTS (SELECT FROM frontrow.invoices_due)",
     "mails": f"SELECT min(try_at) <= {_SOON} FROM frontrow.mails WHERE state = 'due'",
     "lost_tickets": f"SELECT min(try_at) <= {_SOON} FROM frontrow.ticket_requests",
+    "bulk_jobs": f"SELECT min(try_at) <= {_SOON} FROM frontrow.bulk_jobs",
+    "search": "SELECT min(position) IS NOT NULL FROM frontrow.search_due",
     "cancellations": "SELECT min(refunds_until) IS NOT NULL FROM frontrow.performances",
     "reservations": """SELECT bool_or((SELECT state FROM frontrow.orders WHERE id = order_id) <> 'unpaid')
         FROM frontrow.reservations WHERE is_open""",
@@ -89,16 +101,24 @@ class QueueWatch:
         return {queue for queue, has_work in zip(_HAS_WORK, answers, strict=True) if has_work}
 
 
-async def try_each(work: Callable[..., Awaitable[object]], rows: Iterable[Any]) -> None:
-    """Await `work(*row)` for each row of a queue, and only then raise the first error. An outage raises at once."""
-    errors = []
-    for row in rows:
-        try:
-            await work(*row)
-        except ServiceError:
-            raise
-        except Exception as error:
-            error.add_note(f"in the row {row}")
-            errors.append(error)
-    if errors:
-        raise errors[0]
+async def try_each(work: Callable[..., Awaitable[object]], rows: Iterable[Any], at_once: int = 1) -> None:
+    """Await `work(*row)` for each row of a queue, and only then raise the first error. An outage ends the work."""
+    errors: list[Exception] = []
+    outages: list[Exception] = []
+    waiting = iter(rows)
+
+    async def work_off() -> None:
+        while not outages and (row := next(waiting, None)) is not None:
+            try:
+                await work(*row)
+            except ServiceError as error:
+                outages.append(error)
+            except Exception as error:
+                error.add_note(f"in the row {row}")
+                errors.append(error)
+
+    async with trio.open_nursery() as nursery:
+        for _ in range(at_once):
+            nursery.start_soon(work_off)
+    if outages or errors:
+        raise (outages or errors)[0]

@@ -58,8 +58,13 @@ CREATE TABLE frontrow.areas (
     CONSTRAINT areas_capacity_check CHECK (capacity > 0),
     CONSTRAINT areas_within_capacity CHECK (0 <= sold AND sold <= capacity)
 ) WITH (fillfactor=50);
+CREATE INDEX areas_by_name ON frontrow.areas USING btree (lower(name));
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.areas FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.areas REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_areas();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.areas REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_areas();
+CREATE TRIGGER audit_sees_updates_of_areas AFTER UPDATE ON frontrow.areas FOR EACH ROW EXECUTE FUNCTION frontrow.audit_areas();
 
--- Migrations: 0006_audits.sql
+-- Migrations: 0006_audits.sql, 0071_unaudited.sql
 CREATE TABLE frontrow.audits (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     checked_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
@@ -67,6 +72,7 @@ CREATE TABLE frontrow.audits (
     verdict text NOT NULL,
     elapsed_ms real NOT NULL,
     findings jsonb NOT NULL,
+    is_full boolean NOT NULL DEFAULT false,
     CONSTRAINT audits_pkey PRIMARY KEY (id),
     CONSTRAINT audits_verdict_check CHECK (verdict = ANY (ARRAY['holds'::text, 'broke'::text, 'unknown'::text]))
 );
@@ -84,6 +90,10 @@ CREATE TABLE frontrow.booking_areas (
     CONSTRAINT booking_areas_quantity_check CHECK (quantity > 0)
 );
 CREATE INDEX booking_areas_of_area ON frontrow.booking_areas USING btree (area_id);
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.booking_areas FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.booking_areas REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_booking_areas();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.booking_areas REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_booking_areas();
+CREATE TRIGGER audit_sees_updates_of_booking_areas AFTER UPDATE ON frontrow.booking_areas FOR EACH ROW EXECUTE FUNCTION frontrow.audit_booking_areas();
 
 -- Migrations: 0001_sale.sql
 CREATE TABLE frontrow.booking_seats (
@@ -95,7 +105,12 @@ CREATE TABLE frontrow.booking_seats (
     CONSTRAINT booking_seats_booking_id_fkey FOREIGN KEY (booking_id) REFERENCES frontrow.bookings(id) ON DELETE CASCADE,
     CONSTRAINT booking_seats_seat_id_fkey FOREIGN KEY (seat_id) REFERENCES frontrow.seats(id) ON DELETE CASCADE
 );
+CREATE INDEX booking_seats_of_seat ON frontrow.booking_seats USING btree (seat_id);
 CREATE UNIQUE INDEX booking_seats_one_live_sale ON frontrow.booking_seats USING btree (seat_id) WHERE released_at IS NULL;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.booking_seats FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.booking_seats REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_booking_seats();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.booking_seats REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_booking_seats();
+CREATE TRIGGER audit_sees_updates_of_booking_seats AFTER UPDATE ON frontrow.booking_seats FOR EACH ROW EXECUTE FUNCTION frontrow.audit_booking_seats();
 CREATE TRIGGER seats_return_with_new_tickets AFTER UPDATE OF released_at ON frontrow.booking_seats FOR EACH ROW WHEN (old.released_at IS NOT NULL AND new.released_at IS NULL) EXECUTE FUNCTION frontrow.reissue_seat();
 
 -- Migrations: 0001_sale.sql, 0004_orders.sql, 0032_admissions.sql
@@ -110,7 +125,36 @@ CREATE TABLE frontrow.bookings (
     CONSTRAINT bookings_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE,
     CONSTRAINT bookings_state_check CHECK (state = ANY (ARRAY['confirmed'::text, 'void'::text, 'claimed'::text, 'cancelled'::text]))
 );
-CREATE INDEX bookings_of_event ON frontrow.bookings USING btree (event_id);
+CREATE INDEX bookings_of_event ON frontrow.bookings USING btree (event_id, buyer);
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.bookings FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.bookings REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_bookings();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.bookings REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_bookings();
+CREATE TRIGGER audit_sees_updates_of_bookings AFTER UPDATE ON frontrow.bookings FOR EACH ROW EXECUTE FUNCTION frontrow.audit_bookings();
+
+-- Migrations: 0072_bulk_jobs.sql
+CREATE TABLE frontrow.bulk_jobs (
+    id uuid NOT NULL,
+    kind text NOT NULL,
+    event_id bigint,
+    actor text NOT NULL,
+    total integer NOT NULL,
+    done integer NOT NULL DEFAULT 0,
+    succeeded integer NOT NULL DEFAULT 0,
+    created_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+    try_at timestamp with time zone,
+    CONSTRAINT bulk_jobs_pkey PRIMARY KEY (id),
+    CONSTRAINT bulk_jobs_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE
+);
+
+-- Migrations: 0072_bulk_jobs.sql
+CREATE TABLE frontrow.bulk_steps (
+    job_id uuid NOT NULL,
+    nth integer NOT NULL,
+    size integer NOT NULL,
+    items jsonb NOT NULL,
+    CONSTRAINT bulk_steps_pkey PRIMARY KEY (job_id, nth),
+    CONSTRAINT bulk_steps_job_id_fkey FOREIGN KEY (job_id) REFERENCES frontrow.bulk_jobs(id) ON DELETE CASCADE
+);
 
 -- Migrations: 0003_houses.sql
 CREATE TABLE frontrow.buyer_counts (
@@ -121,6 +165,10 @@ CREATE TABLE frontrow.buyer_counts (
     CONSTRAINT buyer_counts_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE,
     CONSTRAINT buyer_counts_places_check CHECK (places >= 0)
 ) WITH (fillfactor=70);
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.buyer_counts FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.buyer_counts REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_buyer_counts();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.buyer_counts REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_buyer_counts();
+CREATE TRIGGER audit_sees_updates_of_buyer_counts AFTER UPDATE ON frontrow.buyer_counts FOR EACH ROW EXECUTE FUNCTION frontrow.audit_buyer_counts();
 
 -- Migrations: 0007_subscriptions.sql, 0042_attention.sql
 CREATE TABLE frontrow.deliveries (
@@ -219,6 +267,11 @@ CREATE TABLE frontrow.events (
     CONSTRAINT events_state_check CHECK (state = ANY (ARRAY['draft'::text, 'open'::text, 'paused'::text, 'closed'::text]))
 );
 CREATE INDEX events_of_trial ON frontrow.events USING btree (trial_id) WHERE trial_id IS NOT NULL;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.events FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_all_sees_updates AFTER UPDATE OF run_id, trial_id ON frontrow.events FOR EACH ROW EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.events REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_events();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.events REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_events();
+CREATE TRIGGER audit_sees_updates_of_events AFTER UPDATE ON frontrow.events FOR EACH ROW EXECUTE FUNCTION frontrow.audit_events();
 CREATE TRIGGER rooms_open_with_their_sale AFTER UPDATE OF state, sale_starts_at ON frontrow.events FOR EACH ROW WHEN (old.state <> new.state OR old.sale_starts_at IS DISTINCT FROM new.sale_starts_at) EXECUTE FUNCTION frontrow.move_room_with_sale();
 
 -- Migrations: 0032_admissions.sql
@@ -247,6 +300,10 @@ CREATE TABLE frontrow.exchanges (
 );
 CREATE INDEX exchanges_of_first ON frontrow.exchanges USING btree (first_id);
 CREATE INDEX exchanges_of_source ON frontrow.exchanges USING btree (source_id);
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.exchanges FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.exchanges REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_exchanges();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.exchanges REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_exchanges();
+CREATE TRIGGER audit_sees_updates_of_exchanges AFTER UPDATE ON frontrow.exchanges FOR EACH ROW EXECUTE FUNCTION frontrow.audit_exchanges();
 
 -- Migrations: 0033_guesses.sql
 CREATE UNLOGGED TABLE frontrow.guesses (
@@ -270,6 +327,10 @@ CREATE TABLE frontrow.idempotency_keys (
 );
 CREATE INDEX idempotency_keys_by_age ON frontrow.idempotency_keys USING btree (attempt_at);
 CREATE INDEX idempotency_keys_of_booking ON frontrow.idempotency_keys USING btree (booking_id);
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.idempotency_keys FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.idempotency_keys REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_idempotency_keys();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.idempotency_keys REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_idempotency_keys();
+CREATE TRIGGER audit_sees_updates_of_idempotency_keys AFTER UPDATE ON frontrow.idempotency_keys FOR EACH ROW EXECUTE FUNCTION frontrow.audit_idempotency_keys();
 
 -- Migrations: 0052_imported_tickets.sql
 CREATE TABLE frontrow.imported_tickets (
@@ -322,6 +383,12 @@ CREATE TABLE frontrow.invoices (
 );
 CREATE INDEX invoices_by_date ON frontrow.invoices USING btree (issued_at);
 CREATE INDEX invoices_of_order ON frontrow.invoices USING btree (order_id);
+CREATE INDEX invoices_with_new_rates ON frontrow.invoices USING btree (order_id) WHERE content ? 'old_rates_in'::text;
+CREATE TRIGGER audit_all_sees_deletes AFTER DELETE ON frontrow.invoices FOR EACH ROW WHEN (old.year > 0) EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.invoices FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.invoices REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_invoices();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.invoices REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_invoices();
+CREATE TRIGGER audit_sees_updates_of_invoices AFTER UPDATE ON frontrow.invoices FOR EACH ROW EXECUTE FUNCTION frontrow.audit_invoices();
 CREATE TRIGGER invoices_are_kept BEFORE UPDATE ON frontrow.invoices FOR EACH STATEMENT EXECUTE FUNCTION frontrow.refuse_invoice_change();
 
 -- Migrations: 0027_refunds.sql
@@ -330,6 +397,10 @@ CREATE TABLE frontrow.invoices_due (
     position bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     CONSTRAINT invoices_due_pkey PRIMARY KEY (order_id)
 );
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.invoices_due FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.invoices_due REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_invoices_due();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.invoices_due REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_invoices_due();
+CREATE TRIGGER audit_sees_updates_of_invoices_due AFTER UPDATE ON frontrow.invoices_due FOR EACH ROW EXECUTE FUNCTION frontrow.audit_invoices_due();
 CREATE TRIGGER demos_get_no_invoice BEFORE INSERT ON frontrow.invoices_due FOR EACH ROW WHEN ((get_byte(uuid_send(new.order_id), 6) >> 4) = 8) EXECUTE FUNCTION frontrow.skip_row();
 
 -- Migrations: 0042_attention.sql
@@ -347,6 +418,7 @@ CREATE TABLE frontrow.lost_numbers (
     nth bigint NOT NULL,
     CONSTRAINT lost_numbers_pkey PRIMARY KEY (kind, year, series, nth)
 );
+CREATE TRIGGER audit_all_sees_changes AFTER INSERT OR DELETE OR UPDATE OR TRUNCATE ON frontrow.lost_numbers FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
 
 -- Migrations: 0020_mails.sql, 0027_refunds.sql, 0042_attention.sql
 CREATE TABLE frontrow.mails (
@@ -461,8 +533,18 @@ CREATE TABLE frontrow.orders (
     CONSTRAINT orders_quantity_check CHECK (quantity >= 0),
     CONSTRAINT orders_state_check CHECK (state = ANY (ARRAY['held'::text, 'authorised'::text, 'claimed'::text, 'unpaid'::text, 'captured'::text, 'confirmed'::text, 'voiding'::text, 'voided'::text, 'refunding'::text, 'refunded'::text, 'expired'::text, 'declined'::text, 'cancelled'::text]))
 ) WITH (fillfactor=60);
+CREATE INDEX orders_by_date ON frontrow.orders USING btree (created_at);
+CREATE INDEX orders_of_area ON frontrow.orders USING btree (area_id) WHERE area_id IS NOT NULL;
 CREATE INDEX orders_of_event ON frontrow.orders USING btree (event_id, created_at);
 CREATE INDEX orders_to_try ON frontrow.orders USING btree (try_at) WHERE try_at IS NOT NULL;
+CREATE INDEX orders_unsettled ON frontrow.orders USING btree (event_id) WHERE (state = ANY (ARRAY['held'::text, 'authorised'::text, 'claimed'::text, 'unpaid'::text, 'captured'::text, 'voiding'::text, 'refunding'::text])) OR state = 'refunded'::text AND steps !~~ '%claimed@%'::text;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.orders FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.orders REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_orders();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.orders REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_orders();
+CREATE TRIGGER audit_sees_updates_of_orders AFTER UPDATE OF id, event_id, state, method, payment_id, price, captured, refunded, seats, quantity, steps ON frontrow.orders FOR EACH ROW EXECUTE FUNCTION frontrow.audit_orders();
+CREATE TRIGGER search_sees_deletes AFTER DELETE ON frontrow.orders REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.owe_search_keys();
+CREATE TRIGGER search_sees_inserts AFTER INSERT ON frontrow.orders REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.owe_search_keys();
+CREATE TRIGGER search_sees_updates AFTER UPDATE OF event_id, created_at, buyer, buyer_name, buyer_email, holders, seats, area_id, quantity, nths_given_back ON frontrow.orders FOR EACH ROW EXECUTE FUNCTION frontrow.owe_search_keys();
 CREATE TRIGGER tickets_on_account_end AFTER UPDATE OF pay_by, method ON frontrow.orders FOR EACH ROW WHEN (old.pay_by = '3000-01-01 00:00:00+00'::timestamp with time zone AND (new.pay_by <> old.pay_by OR old.steps ~~ '%expired@%'::text)) EXECUTE FUNCTION frontrow.reissue_order();
 
 -- Migrations: 0013_performances.sql
@@ -497,6 +579,10 @@ CREATE INDEX outbox_of_booking ON frontrow.outbox USING btree (booking_id);
 CREATE UNIQUE INDEX outbox_one_confirmation ON frontrow.outbox USING btree (booking_id) WHERE kind = 'booking.confirmed'::text;
 CREATE INDEX outbox_refused ON frontrow.outbox USING btree (position) WHERE refusal IS NOT NULL;
 CREATE INDEX outbox_unsent ON frontrow.outbox USING btree (position) WHERE sent_at IS NULL;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.outbox FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.outbox REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_outbox();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.outbox REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_outbox();
+CREATE TRIGGER audit_sees_updates_of_outbox AFTER UPDATE OF booking_id, kind ON frontrow.outbox FOR EACH ROW EXECUTE FUNCTION frontrow.audit_outbox();
 CREATE TRIGGER demos_are_not_sent BEFORE INSERT ON frontrow.outbox FOR EACH ROW WHEN ((get_byte(uuid_send(new.booking_id), 6) >> 4) = 8) EXECUTE FUNCTION frontrow.mark_sent();
 CREATE TRIGGER readers_get_events AFTER INSERT ON frontrow.outbox FOR EACH ROW WHEN (new.sent_at IS NULL) EXECUTE FUNCTION frontrow.owe_to_readers();
 CREATE TRIGGER rehearsals_say_so BEFORE INSERT ON frontrow.outbox FOR EACH ROW EXECUTE FUNCTION frontrow.mark_rehearsal();
@@ -573,6 +659,10 @@ CREATE TABLE frontrow.performances (
 CREATE INDEX performances_by_date ON frontrow.performances USING btree (starts_at, event_id);
 CREATE INDEX performances_of_series ON frontrow.performances USING btree (series_id);
 CREATE INDEX performances_to_refund ON frontrow.performances USING btree (refunds_until) WHERE refunds_until IS NOT NULL;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.performances FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.performances REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_performances();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.performances REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_performances();
+CREATE TRIGGER audit_sees_updates_of_performances AFTER UPDATE OF event_id, cancelled_at ON frontrow.performances FOR EACH ROW EXECUTE FUNCTION frontrow.audit_performances();
 
 -- Migrations: 0013_performances.sql
 CREATE TABLE frontrow.pictures (
@@ -599,6 +689,7 @@ CREATE TABLE frontrow.places (
     CONSTRAINT places_seat_id_fkey FOREIGN KEY (seat_id) REFERENCES frontrow.seats(id) ON DELETE CASCADE,
     CONSTRAINT places_kind_check CHECK (kind = ANY (ARRAY['standard'::text, 'accessible'::text, 'companion'::text]))
 );
+CREATE INDEX places_by_name ON frontrow.places USING btree (translate(lower(row_label || number), ' -'::text, ''::text));
 
 -- Migrations: 0043_readers.sql
 CREATE TABLE frontrow.readers (
@@ -656,10 +747,15 @@ CREATE TABLE frontrow.refunds (
     CONSTRAINT refunds_amount_check CHECK (amount > 0),
     CONSTRAINT refunds_state_check CHECK (state = ANY (ARRAY['requested'::text, 'pending'::text, 'done'::text, 'failed'::text, 'to_hand_back'::text, 'replaced'::text]))
 );
+CREATE INDEX refunds_by_end ON frontrow.refunds USING btree (done_at) WHERE done_at IS NOT NULL;
 CREATE INDEX refunds_of_order ON frontrow.refunds USING btree (order_id);
 CREATE INDEX refunds_open ON frontrow.refunds USING btree (created_at) WHERE state <> ALL (ARRAY['done'::text, 'replaced'::text]);
 CREATE INDEX refunds_to_try ON frontrow.refunds USING btree (try_at) WHERE try_at IS NOT NULL;
 CREATE INDEX refunds_won_back ON frontrow.refunds USING btree (order_id) WHERE paid_by = 'won_back'::text;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.refunds FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.refunds REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_refunds();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.refunds REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_refunds();
+CREATE TRIGGER audit_sees_updates_of_refunds AFTER UPDATE OF order_id, state, amount, items, moved_to ON frontrow.refunds FOR EACH ROW EXECUTE FUNCTION frontrow.audit_refunds();
 
 -- Migrations: 0057_ticket_issues.sql
 CREATE TABLE frontrow.reissued_tickets (
@@ -671,6 +767,7 @@ CREATE TABLE frontrow.reissued_tickets (
     CONSTRAINT reissued_tickets_booking_id_fkey FOREIGN KEY (booking_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
     CONSTRAINT reissued_tickets_issue_check CHECK (issue > 0)
 );
+CREATE TRIGGER search_sees_reissues AFTER INSERT OR UPDATE ON frontrow.reissued_tickets FOR EACH ROW EXECUTE FUNCTION frontrow.owe_search_keys();
 
 -- Migrations: 0037_relay_turn.sql, 0042_attention.sql
 CREATE TABLE frontrow.relay_turn (
@@ -710,6 +807,10 @@ CREATE TABLE frontrow.reservations (
     CONSTRAINT reservations_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE
 );
 CREATE INDEX reservations_open ON frontrow.reservations USING btree (order_id) WHERE is_open;
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.reservations FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.reservations REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_reservations();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.reservations REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_reservations();
+CREATE TRIGGER audit_sees_updates_of_reservations AFTER UPDATE ON frontrow.reservations FOR EACH ROW EXECUTE FUNCTION frontrow.audit_reservations();
 
 -- Migrations: 0008_waiting_rooms.sql
 CREATE TABLE frontrow.room_tickets (
@@ -762,6 +863,23 @@ CREATE TABLE frontrow.runs (
 );
 CREATE INDEX runs_newest_first ON frontrow.runs USING btree (started_at DESC, id DESC);
 
+-- Migrations: 0070_search_keys.sql
+CREATE TABLE frontrow.search_due (
+    position bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    order_id uuid NOT NULL,
+    CONSTRAINT search_due_pkey PRIMARY KEY (position)
+);
+
+-- Migrations: 0070_search_keys.sql
+CREATE TABLE frontrow.search_keys (
+    order_id uuid NOT NULL,
+    created_at timestamp with time zone NOT NULL,
+    keys tsvector NOT NULL,
+    CONSTRAINT search_keys_pkey PRIMARY KEY (order_id)
+);
+CREATE INDEX search_keys_by_date ON frontrow.search_keys USING btree (created_at);
+CREATE INDEX search_keys_by_key ON frontrow.search_keys USING gin (keys) WITH (gin_pending_list_limit='256');
+
 -- Migrations: 0001_sale.sql, 0003_houses.sql, 0044_kept_back_seats.sql, 0064_changed_places.sql
 CREATE TABLE frontrow.seats (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -777,6 +895,11 @@ CREATE TABLE frontrow.seats (
     CONSTRAINT seats_blocked_is_unsold CHECK (NOT is_blocked OR booking_id IS NULL),
     CONSTRAINT seats_position_check CHECK (position >= 0)
 ) WITH (fillfactor=50);
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.seats FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.seats REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_seats();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.seats REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_seats();
+CREATE TRIGGER audit_sees_updates_of_seat_owners AFTER UPDATE OF booking_id, is_blocked ON frontrow.seats FOR EACH ROW EXECUTE FUNCTION frontrow.audit_seat_owners();
+CREATE TRIGGER audit_sees_updates_of_seats AFTER UPDATE OF id, event_id ON frontrow.seats FOR EACH ROW EXECUTE FUNCTION frontrow.audit_seats();
 CREATE TRIGGER seats_stay_kept_back AFTER UPDATE OF booking_id ON frontrow.seats FOR EACH ROW WHEN (old.is_blocked OR old.is_lent) EXECUTE FUNCTION frontrow.keep_seat_back();
 
 -- Migrations: 0035_sent_forms.sql
@@ -868,6 +991,10 @@ CREATE TABLE frontrow.sold_places (
     CONSTRAINT sold_places_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
     CONSTRAINT sold_places_money CHECK (full_price >= 0 AND voucher >= 0 AND (voucher + waived) <= full_price)
 );
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.sold_places FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.sold_places REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_sold_places();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.sold_places REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_sold_places();
+CREATE TRIGGER audit_sees_updates_of_sold_places AFTER UPDATE ON frontrow.sold_places FOR EACH ROW EXECUTE FUNCTION frontrow.audit_sold_places();
 
 -- Migrations: 0022_stripe.sql, 0056_rehearsals.sql
 CREATE TABLE frontrow.stripe_sessions (
@@ -946,12 +1073,27 @@ CREATE TABLE frontrow.trials (
 );
 CREATE INDEX trials_newest_first ON frontrow.trials USING btree (started_at DESC, id DESC);
 
+-- Migrations: 0071_unaudited.sql
+CREATE TABLE frontrow.unaudited (
+    sale_id uuid,
+    first_id uuid,
+    seat_id bigint,
+    area_id bigint,
+    performance_id bigint,
+    buyers_of bigint,
+    is_all boolean NOT NULL DEFAULT false
+);
+
 -- Migrations: 0068_sold_places.sql
 CREATE TABLE frontrow.uneven_at_upgrade (
     order_id uuid NOT NULL,
     CONSTRAINT uneven_at_upgrade_pkey PRIMARY KEY (order_id),
     CONSTRAINT uneven_at_upgrade_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE
 );
+CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.uneven_at_upgrade FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
+CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.uneven_at_upgrade REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_uneven_at_upgrade();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.uneven_at_upgrade REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_uneven_at_upgrade();
+CREATE TRIGGER audit_sees_updates_of_uneven_at_upgrade AFTER UPDATE ON frontrow.uneven_at_upgrade FOR EACH ROW EXECUTE FUNCTION frontrow.audit_uneven_at_upgrade();
 
 -- Migrations: 0043_readers.sql, 0051_refused_events.sql
 CREATE TABLE frontrow.unread (
@@ -977,6 +1119,7 @@ CREATE TABLE frontrow.venues (
     CONSTRAINT venues_places_check CHECK (places > 0),
     CONSTRAINT venues_seats_check CHECK (seats >= 0)
 );
+CREATE TRIGGER audit_all_sees_updates AFTER UPDATE OF seats ON frontrow.venues FOR EACH ROW WHEN (old.seats <> new.seats) EXECUTE FUNCTION frontrow.audit_all();
 
 -- Migrations: 0023_vouchers.sql, 0068_sold_places.sql
 CREATE TABLE frontrow.voucher_uses (
@@ -1014,6 +1157,7 @@ CREATE TABLE frontrow.vouchers (
     CONSTRAINT vouchers_percent_check CHECK (percent >= 1 AND percent <= 100),
     CONSTRAINT vouchers_uses_max_check CHECK (uses_max > 0)
 );
+CREATE INDEX vouchers_by_plain_code ON frontrow.vouchers USING btree (translate(upper(code), ' -'::text, ''::text));
 
 CREATE SEQUENCE frontrow.admission_positions;
 
@@ -1147,6 +1291,339 @@ SELECT * FROM sums WHERE places <> invoices OR places <> journal;
 CREATE VIEW frontrow.valid_tickets AS
 SELECT booking_id, event_id, place_id, nth, holder, reduction, issue FROM frontrow.guest_places WHERE NOT is_unpaid;
 
+CREATE OR REPLACE FUNCTION frontrow.audit_all()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    INSERT INTO frontrow.unaudited (is_all) VALUES (true);
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_areas()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (area_id) SELECT DISTINCT changed.id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (area_id) VALUES (OLD.id);
+        IF ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
+            INSERT INTO frontrow.unaudited (area_id) VALUES (NEW.id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_booking_areas()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id, area_id) SELECT DISTINCT changed.booking_id, changed.area_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id, area_id) VALUES (OLD.booking_id, OLD.area_id);
+        IF ROW(NEW.booking_id, NEW.area_id) IS DISTINCT FROM ROW(OLD.booking_id, OLD.area_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, area_id) VALUES (NEW.booking_id, NEW.area_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_booking_seats()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id, seat_id) SELECT DISTINCT changed.booking_id, changed.seat_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id, seat_id) VALUES (OLD.booking_id, OLD.seat_id);
+        IF ROW(NEW.booking_id, NEW.seat_id) IS DISTINCT FROM ROW(OLD.booking_id, OLD.seat_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, seat_id) VALUES (NEW.booking_id, NEW.seat_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_bookings()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id, buyers_of) SELECT DISTINCT changed.id, changed.event_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id, buyers_of) VALUES (OLD.id, OLD.event_id);
+        IF ROW(NEW.id, NEW.event_id) IS DISTINCT FROM ROW(OLD.id, OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, buyers_of) VALUES (NEW.id, NEW.event_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_buyer_counts()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (buyers_of) SELECT DISTINCT changed.event_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (buyers_of) VALUES (OLD.event_id);
+        IF ROW(NEW.event_id) IS DISTINCT FROM ROW(OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (buyers_of) VALUES (NEW.event_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_events()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (performance_id, buyers_of) SELECT DISTINCT changed.id, changed.id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (performance_id, buyers_of) VALUES (OLD.id, OLD.id);
+        IF ROW(NEW.id, NEW.id) IS DISTINCT FROM ROW(OLD.id, OLD.id) THEN
+            INSERT INTO frontrow.unaudited (performance_id, buyers_of) VALUES (NEW.id, NEW.id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_exchanges()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id, first_id) SELECT DISTINCT changed.source_id, changed.first_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id, first_id) VALUES (OLD.source_id, OLD.first_id);
+        IF ROW(NEW.source_id, NEW.first_id) IS DISTINCT FROM ROW(OLD.source_id, OLD.first_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, first_id) VALUES (NEW.source_id, NEW.first_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_idempotency_keys()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.booking_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.booking_id);
+        IF ROW(NEW.booking_id) IS DISTINCT FROM ROW(OLD.booking_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.booking_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_invoices()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
+        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_invoices_due()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
+        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_orders()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.id);
+        IF ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_outbox()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.booking_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.booking_id);
+        IF ROW(NEW.booking_id) IS DISTINCT FROM ROW(OLD.booking_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.booking_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_performances()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (performance_id) SELECT DISTINCT changed.event_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (performance_id) VALUES (OLD.event_id);
+        IF ROW(NEW.event_id) IS DISTINCT FROM ROW(OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (performance_id) VALUES (NEW.event_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_refunds()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
+        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_reservations()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
+        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_seat_owners()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (seat_id) SELECT DISTINCT changed.id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (seat_id) VALUES (OLD.id);
+        IF ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
+            INSERT INTO frontrow.unaudited (seat_id) VALUES (NEW.id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_seats()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (seat_id, performance_id) SELECT DISTINCT CASE WHEN changed.booking_id IS NOT NULL THEN changed.id END, changed.event_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (seat_id, performance_id) VALUES (CASE WHEN OLD.booking_id IS NOT NULL THEN OLD.id END, OLD.event_id);
+        IF ROW(CASE WHEN NEW.booking_id IS NOT NULL THEN NEW.id END, NEW.event_id) IS DISTINCT FROM ROW(CASE WHEN OLD.booking_id IS NOT NULL THEN OLD.id END, OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (seat_id, performance_id) VALUES (CASE WHEN NEW.booking_id IS NOT NULL THEN NEW.id END, NEW.event_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_sold_places()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
+        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.audit_uneven_at_upgrade()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+    ELSE
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
+        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        END IF;
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
 CREATE OR REPLACE FUNCTION frontrow.is_demo(id uuid)
  RETURNS boolean
  LANGUAGE sql
@@ -1211,6 +1688,22 @@ BEGIN
      WHERE event_id = NEW.id AND opens_with_sale
        AND (opens_at > clock_timestamp()
             OR (opens > clock_timestamp() AND NOT EXISTS (SELECT FROM frontrow.room_tickets WHERE event_id = NEW.id)));
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.owe_search_keys()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    IF TG_LEVEL = 'STATEMENT' THEN
+        INSERT INTO frontrow.search_due (order_id) SELECT id FROM changed;
+    ELSIF TG_TABLE_NAME = 'orders' THEN
+        INSERT INTO frontrow.search_due (order_id) VALUES (NEW.id);
+    ELSE
+        INSERT INTO frontrow.search_due (order_id) VALUES (NEW.booking_id);
+    END IF;
     RETURN NULL;
 END
 $function$;

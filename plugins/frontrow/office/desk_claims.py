@@ -42,14 +42,21 @@ async def lock_places(connection: Any, *holds: Hold) -> None:
     await connection.execute(_LOCK_AREAS, [[hold.area for hold in holds]])
 
 
-async def claim_in(connection: Any, order: Order) -> None:
-    """Claim the locked places of a held order, with the statement of every purchase. Raises `HttpProblem` 409."""
-    await connection.execute(_LEND, [list(order.seats)])
+async def claim_in(connection: Any, *orders: Order) -> None:
+    """Claim the locked places of held orders, with the statement of every purchase. Raises `HttpProblem` 409."""
+    await connection.execute(_LEND, [[seat for order in orders for seat in order.seats]])
+    # Two claims for one area cannot share a statement.
+    statements = [[order for order in orders if not order.area], *([order] for order in orders if order.area)]
+    for some in filter(None, statements):
+        cursor = await connection.execute(CLAIM_MANY, parameters_of(list(map(_claim_of, some))))
+        if any(row[1] != "won" for row in await cursor.fetchall()):
+            await refuse_cancelled(connection, some[0].event_id)
+            raise problems.sold(())
+
+
+def _claim_of(order: Order) -> Claim:
     places = order.event_id, order.seats, order.buyer, order.area, order.quantity
-    claim = Claim(order.id, *places, is_order=True, money=desk_payment(order.id, 0))
-    if (await (await connection.execute(CLAIM_MANY, parameters_of([claim]))).fetchone())[1] != "won":
-        await refuse_cancelled(connection, order.event_id)
-        raise problems.sold(())
+    return Claim(order.id, *places, is_order=True, money=desk_payment(order.id, 0))
 
 
 async def refuse_cancelled(connection: Any, event_id: int) -> None:

@@ -17,12 +17,13 @@ from psycopg import errors as sql_error
 from plugins.frontrow import order_state
 from plugins.frontrow.core.checkout import REHEARSAL_OVER
 from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.office.bulk_jobs import Job
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.deletion import delete_sale
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import NoOrder, Order, lock_order
-from plugins.frontrow.pacing import fetch_paced
+from plugins.frontrow.pacing import fetch_paced, paced
 from plugins.frontrow.sale.hold_service import HoldService
 from plugins.frontrow.sale.performances import with_local_times
 from plugins.frontrow.trail import log_action
@@ -124,23 +125,17 @@ class Rehearsals:
         """The test payments that are still in the real books, the newest first."""
         return await self._list(_NEEDS_CORRECTION)
 
-    async def remove(self, actor: str) -> int:
-        """Delete all rehearsals, and free their places and their doors' lists. Returns the number of orders."""
-        removed = 0
-        for first_id in _purchases(await self.removable()):
-            removed += await _with_retries(partial(self._remove_purchase, first_id, actor))
-        return removed
+    async def remove(self, job: Job, first_ids: list[str]) -> int:
+        """Delete `removable` purchases, and free their places and their doors' lists. Returns the number of orders."""
+        return sum([await _with_retries(partial(self._remove_purchase, each, job.actor)) for each in first_ids])
 
-    async def correct(self, actor: str) -> int:
-        """End and refund all booked test payments. No money moves. Returns the number of orders."""
-        booked = await self.booked()
-        for first_id in _purchases(booked):
-            await self._correct_purchase(first_id, actor)
-        return len(booked)
+    async def correct(self, job: Job, first_ids: list[str]) -> int:
+        """End and refund `booked` purchases. No money moves. Returns the number of orders."""
+        return sum([await self._correct_purchase(each, job.actor) for each in first_ids])
 
     async def _list(self, condition: str) -> list[Listed]:
         rows = await fetch_paced(self._postgres, _LIST.format(condition), {})
-        return [Listed(*with_local_times(row, row[_ZONE_AT])) for row in rows]
+        return await paced(Listed(*with_local_times(row, row[_ZONE_AT])) for row in rows)
 
     async def _remove_purchase(self, first_id: str, actor: str) -> int:
         freed: list[Hold] = []
@@ -164,7 +159,7 @@ class Rehearsals:
                 await self._hold_service.release(order.hold)
         return len(orders)
 
-    async def _correct_purchase(self, first_id: str, actor: str) -> None:
+    async def _correct_purchase(self, first_id: str, actor: str) -> int:
         async with self._postgres.transaction() as connection:
             orders = await _lock_purchase(connection, first_id)
             # What the desk took for the later orders of an exchange was real, so they get no mark.
@@ -179,6 +174,7 @@ class Rehearsals:
             for refund in await refunds.of_order(order.id):
                 if refund.state == "failed":
                     await refunds.retry(refund.id, actor)
+        return len(orders)
 
 
 def balances_of(listed: Iterable[Listed]) -> dict[str, int]:
@@ -197,7 +193,8 @@ async def _with_retries(remove: Callable[[], Awaitable[int]]) -> int:
     return await remove()
 
 
-def _purchases(listed: Iterable[Listed]) -> list[str]:
+def purchases_of(listed: Iterable[Listed]) -> list[str]:
+    """The ids of their first orders."""
     return list(dict.fromkeys(each.first_id for each in listed))
 
 

@@ -1,15 +1,19 @@
 """Builds the parts of the office and starts their tasks."""
 
 from dataclasses import dataclass
+from functools import partial
 
 import trio
 
 from host.api import PluginContext, Router, SideJob, run_polling
 from plugins.frontrow.accounts.accounts import Accounts
+from plugins.frontrow.office import bulk_jobs
 from plugins.frontrow.office.audit import Auditor
 from plugins.frontrow.office.audit_routes import AuditRoutes
+from plugins.frontrow.office.bulk_jobs import BulkJobs, Job
 from plugins.frontrow.office.cancellations import LOOK_INTERVAL_S, Cancellations
 from plugins.frontrow.office.desk import Desk
+from plugins.frontrow.office.imports import import_some, undo_some
 from plugins.frontrow.office.invoice_routes import InvoiceRoutes
 from plugins.frontrow.office.operator_routes import OperatorRoutes
 from plugins.frontrow.office.operators import Operators
@@ -39,6 +43,7 @@ class Office:
     desk: Desk
     order_changes: OrderChanges
     mails: MailQueue
+    jobs: BulkJobs
 
     @property
     def rehearsals(self) -> Rehearsals:
@@ -71,4 +76,24 @@ def open_office(
     nursery.start_soon(run_polling, desk.reservations.close_ended, LOOK_INTERVAL_S, outage, 1, ended)
     order_changes = OrderChanges(ctx.postgres, sale.venues, sale.hold_service, orders.checkout.refunds)
     accounts = Accounts(ctx.postgres, ctx.config.roles)
-    return Office(seats, sale, orders, operators, auditor, accounts, programme, prices, desk, order_changes, mails)
+    jobs = _bulk_jobs(ctx, sale, orders)
+    outage, due = SideJob(ctx.log, "imports and corrections wait"), seats.queues.waiter("bulk_jobs")
+    nursery.start_soon(run_polling, jobs.work_on_due, bulk_jobs.INTERVAL_S, outage, 1, due)
+    return Office(
+        seats, sale, orders, operators, auditor, accounts, programme, prices, desk, order_changes, mails, jobs
+    )
+
+
+def _bulk_jobs(ctx: PluginContext, sale: Sale, orders: Orders) -> BulkJobs:
+    async def correct_invoices(job: Job, order_ids: list[str]) -> int:
+        return sum([await orders.invoices.correct(each, with_rates=True, actor=job.actor) for each in order_ids])
+
+    rehearsals = Rehearsals(orders.checkout, sale.hold_service)
+    works: dict[bulk_jobs.Kind, bulk_jobs.Work] = {
+        "import": partial(import_some, ctx.postgres, sale),
+        "undo import": partial(undo_some, orders.checkout),
+        "correct invoices": correct_invoices,
+        "remove rehearsals": rehearsals.remove,
+        "correct test payments": rehearsals.correct,
+    }
+    return BulkJobs(ctx.postgres, works)

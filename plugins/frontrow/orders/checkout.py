@@ -111,6 +111,7 @@ class Checkout:
         async with trio.open_nursery() as nursery:
             await nursery.start(self.store.run)
             await nursery.start(self._sale_ends.batcher.run)
+            await nursery.start(self.refunds.batcher.run)
             self._nursery = nursery
             task_status.started()
             try:
@@ -275,7 +276,9 @@ class Checkout:
         self.tally.reports_repeated += not is_news
         if (under_way := self._in_progress.get(order.id)) is not None:
             under_way.has_news = True
-        elif order.state not in FINAL and order.state != "held" and self._nursery is not None:
+        elif (
+            order.state not in (*FINAL, "held") and self._nursery is not None and not self.refunds.is_sending(order.id)
+        ):
             # An order that is "unpaid" asks the provider: this may be the card that was refused.
             self._nursery.start_soon(self._advance_quietly, order.id)
         return is_news

@@ -44,7 +44,7 @@ async def delete_sale(connection: Any, sale_id: str, event_id: int, hold_nonce: 
     for lock in _LOCK:
         await connection.execute(lock, sale)
     ((seats, area, quantity),) = await (await connection.execute(_PLACES, sale)).fetchall()
-    await connection.execute(FREE, sale)
+    await connection.execute(FREE, {"ids": [sale_id]})
     await connection.execute(_DELETE, sale)
     if not seats and not quantity:
         return None

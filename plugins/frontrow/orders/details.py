@@ -26,23 +26,25 @@ UPDATE frontrow.orders SET holders = ARRAY(
  WHERE id = %s
 """
 
-ERASE_BUYER: Final = f"""
-UPDATE frontrow.orders SET buyer = %(buyer)s, {ERASED}, erased_at = clock_timestamp() WHERE id = %(order)s
+ERASE_BUYERS: Final = f"""
+UPDATE frontrow.orders SET buyer = %(nobody)s || id, {ERASED}, erased_at = clock_timestamp()
+ WHERE id = ANY(%(orders)s::uuid[])
 """
 # A reason that staff have typed may name the buyer. `own` has the reasons that FrontRow writes itself.
-ERASE_REASON: Final = f"""
-UPDATE frontrow.orders SET reason = '{BY_OFFICE}' WHERE id = %(order)s AND reason <> ALL(%(own)s)
+ERASE_REASONS: Final = f"""
+UPDATE frontrow.orders SET reason = '{BY_OFFICE}' WHERE id = ANY(%(orders)s::uuid[]) AND reason <> ALL(%(own)s)
 """
 # Undoing an import first removes the buyer from each order on which no guest relies yet.
 # An order without an address gets no e-mail. An erased order keeps its codes, or an import would restore its names.
 DISOWN_IMPORTED: Final = f"""
-UPDATE frontrow.orders AS known SET {ERASED} WHERE id = %s AND erased_at IS NULL
+UPDATE frontrow.orders AS known SET {ERASED} WHERE id = ANY(%s::uuid[]) AND erased_at IS NULL
    AND NOT EXISTS (SELECT FROM frontrow.exchanges WHERE source_id = known.id)
    AND (state <> 'confirmed' OR NOT EXISTS (
         SELECT FROM frontrow.admissions WHERE booking_id = known.id AND state <> 'withdrawn'
                                           AND (door <> '{OLD_DOOR}' OR scan IS NOT NULL) UNION ALL
         SELECT FROM frontrow.mails WHERE booking_id = known.id AND state <> 'given_up' UNION ALL
-        SELECT FROM frontrow.outbox WHERE booking_id = known.id AND kind = 'booking.changed')) RETURNING true
+        SELECT FROM frontrow.outbox WHERE booking_id = known.id AND kind = 'booking.changed'))
+RETURNING id::text, state
 """
 
 

@@ -11,7 +11,7 @@ from host.api import Postgres
 from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.hold_service import HoldService
-from plugins.frontrow.trail import write_event
+from plugins.frontrow.trail import Event, write_events
 
 METHOD: Final = "free"
 """The payment method of a booking without a price."""
@@ -29,7 +29,7 @@ coalesce((SELECT sum(quantity) FROM frontrow.booking_areas WHERE booking_id = bo
 """
 _FIND: Final = f"""
 SELECT {_COLUMNS} FROM frontrow.bookings AS booking JOIN frontrow.events AS event ON event.id = booking.event_id
- WHERE booking.id = %s AND booking.state IN ('confirmed', 'cancelled') AND {_IS_FREE}
+ WHERE booking.id = ANY(%s::uuid[]) AND booking.state IN ('confirmed', 'cancelled') AND {_IS_FREE} ORDER BY booking.id
 """
 _PAGE: Final = f"""
 SELECT {_COLUMNS} FROM frontrow.bookings AS booking JOIN frontrow.events AS event ON event.id = booking.event_id
@@ -48,7 +48,7 @@ class FreeBookings:
 
     async def find(self, booking_id: str) -> Order | None:
         """A booking without a price, confirmed or cancelled; None when there is none."""
-        row = await self._postgres.fetch_one(_FIND, [booking_id])
+        row = await self._postgres.fetch_one(_FIND, [[booking_id]])
         return None if row is None else as_order(row)
 
     async def cancel(self, booking_id: str) -> Order | None:
@@ -57,18 +57,18 @@ class FreeBookings:
         Raises:
             ServiceUnavailable, OutcomeUnknown: the database is away; asking again is safe.
         """
+        return next(iter(await self.cancel_all([booking_id])), None)
+
+    async def cancel_all(self, booking_ids: Sequence[str]) -> list[Order]:
+        """Like `cancel`, in one transaction. Returns the bookings that exist."""
         async with self._postgres.transaction() as connection:
-            row = await (await connection.execute(_FIND + " FOR UPDATE OF booking", [booking_id])).fetchone()
-            if row is None:
-                return None
-            booking = as_order(row)
-            if booking.state == "cancelled":
-                return booking
-            await connection.execute(FREE, {"id": booking_id})
-            told = {"buyer": booking.buyer, "price": 0}
-            await write_event(connection, booking_id, booking.event_id, "booking.cancelled", told)
-        await self._hold_service.put_back_on_sale(booking.hold)
-        return replace(booking, state="cancelled")
+            cursor = await connection.execute(_FIND + " FOR UPDATE OF booking", [list(booking_ids)])
+            found = [as_order(row) for row in await cursor.fetchall()]
+            live = [booking for booking in found if booking.state != "cancelled"]
+            await connection.execute(FREE, {"ids": [booking.id for booking in live]})
+            await write_events(connection, [_cancellation_of(booking) for booking in live])
+        await self._hold_service.put_back_on_sale(*(booking.hold for booking in live))
+        return [replace(booking, state="cancelled") for booking in found]
 
     async def pages(self, event_id: int | None) -> AsyncIterator[list[Order]]:
         """Yield all real free bookings, or those of one event, by id in pages of a few hundred."""
@@ -76,6 +76,10 @@ class FreeBookings:
         while rows := await self._postgres.fetch_all(_PAGE, {"event": event_id, "after": after, "limit": PAGE_MAX}):
             yield [as_order(row) for row in rows]
             after = rows[-1][0]
+
+
+def _cancellation_of(booking: Order) -> Event:
+    return Event(booking.id, booking.event_id, "booking.cancelled", {"buyer": booking.buyer, "price": 0})
 
 
 def as_order(row: Sequence[Any]) -> Order:

@@ -4,7 +4,8 @@ Every change is one transaction under the order's lock. No change calls the paym
 """
 
 import uuid
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections import defaultdict
+from collections.abc import AsyncIterator, Collection, Iterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, fields, replace
 from datetime import datetime
@@ -20,13 +21,21 @@ from plugins.frontrow.core.items import Item, difference, items_from_json, items
 from plugins.frontrow.core.payment import DISPUTE_LOST, WON_BACK, ProviderRefund
 from plugins.frontrow.core.pricing import SoldPlace, lowered, price_of_all
 from plugins.frontrow.orders.exchange_links import take_share
-from plugins.frontrow.orders.invoices import issue_credit_note, items_of, prepare_change
+from plugins.frontrow.orders.invoices import (
+    issue_credit_note,
+    issue_credit_notes,
+    items_of,
+    prepare_change,
+    prepare_changes,
+)
 from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER, Member, Purchase
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, renewed, split, sum_of
-from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
-from plugins.frontrow.sale.order_lines import lines_in
+from plugins.frontrow.orders.store import Order, Transition, lock_order, steps_in
+from plugins.frontrow.pacing import paced
+from plugins.frontrow.sale.order_lines import Line, lines_in
 from plugins.frontrow.sale.sold_places import read_places, save_places
-from plugins.frontrow.trail import write_event
+from plugins.frontrow.seats.batcher import records
+from plugins.frontrow.trail import Event, write_events
 
 _MOVED_TO: Final[tuple[Literal["new_order", "first_order"], ...]] = ("new_order", "first_order")
 _NAMES: Final = [each.name for each in fields(Refund)]
@@ -44,11 +53,13 @@ SELECT {COLUMNS}, {REFUNDED_ORDER}::text, known.id::text, source_id::text, known
  WHERE known.id = {ORDERS_OF.format("%(order)s::uuid")} ORDER BY source_id IS NOT NULL, known.created_at, position
 """
 _LOST: Final = "SELECT id, amount * (state = 'lost')::int FROM frontrow.disputes WHERE order_id = %s"
-# Whoever adds a refund sends it at once. The queue takes it over if that fails.
 _SAVE: Final = f"""
 INSERT INTO frontrow.refunds AS known ({", ".join(_NAMES)}, amount, try_at)
-VALUES ({", ".join(f"%({name})s" for name in _NAMES)}, %(amount)s,
-        CASE WHEN %(is_watched)s THEN clock_timestamp() + make_interval(secs => {RETRY_S}) END)
+SELECT {", ".join(_NAMES)}, amount,
+       CASE WHEN (given ->> 'is_watched')::boolean THEN clock_timestamp() + make_interval(secs => %s) END
+  FROM jsonb_array_elements(%s::jsonb) WITH ORDINALITY AS changed (given, nth),
+       jsonb_populate_record(NULL::frontrow.refunds, given)
+ ORDER BY nth
 ON CONFLICT (id) DO UPDATE
    SET {", ".join(f"{name} = excluded.{name}" for name in (*_NAMES[2:], "amount"))},
        try_at = CASE WHEN known.state = excluded.state THEN known.try_at ELSE excluded.try_at END,
@@ -75,6 +86,20 @@ class Books:
     refunds: list[Refund]
     untold: set[str] = field(default_factory=set)
     """The new entries that only restate old ones."""
+    stored: dict[str, Refund] = field(init=False)
+    """The refunds as they were read, by id."""
+
+    def __post_init__(self) -> None:
+        self.stored = {each.id: each for each in self.refunds}
+
+    @property
+    def has_tickets(self) -> bool:
+        return self.order.state == "confirmed" and self.order.price > 0
+
+    @property
+    def owes_rest(self) -> bool:
+        """Whether the order has lost its tickets, and has money for which there is no refund yet."""
+        return self.order.captured > sum_of(self.refunds) and self.order.state in ("refunding", "refunded")
 
     @property
     def is_paid_at_desk(self) -> bool:
@@ -93,10 +118,8 @@ class Books:
 
         Money that came from the online payment of an earlier order returns to that order, which refunds it.
         """
-        by_hand = self.is_paid_at_desk
         number = await issue_credit_note(self.connection, self.order.id, items)
-        state: Final = "to_hand_back" if by_hand else "requested"
-        refund = Refund(new_id(), self.order.id, tuple(items), reason, state, self.now, number, is_whole, by_hand)
+        refund = self._new_refund(items, reason, number, is_whole=is_whole)
         first_id, returned = await take_share(self.connection, self.order.id, refund.amount - carried)
         rest = refund
         for moved_to, amount in zip(_MOVED_TO, (carried, returned), strict=True):
@@ -109,6 +132,11 @@ class Books:
             async with open_books(self.connection, first_id) as first:
                 first.refund_moved(returned, reason)
         return refund
+
+    def _new_refund(self, items: Sequence[Item], reason: str, credit_note: str, *, is_whole: bool) -> Refund:
+        by_hand = self.is_paid_at_desk
+        state: Final = "to_hand_back" if by_hand else "requested"
+        return Refund(new_id(), self.order.id, tuple(items), reason, state, self.now, credit_note, is_whole, by_hand)
 
     def refund_moved(self, amount: int, reason: str) -> None:
         """Owe the buyer money that had moved to a new order."""
@@ -175,9 +203,8 @@ class Books:
         seen = [replace(each, amount=min(each.amount, lost.get(each.id, each.amount))) for each in seen]
         for dispute_id, amount in lost.items():
             self._win_back(dispute_id, amount)
-        has_tickets = self.order.state == "confirmed" and self.order.price > 0
-        self.refunds, unexpected = match(self.refunds, seen, self.now, new_id, has_tickets=has_tickets)
-        if not unexpected or not has_tickets:
+        self.refunds, unexpected = match(self.refunds, seen, self.now, new_id, has_tickets=self.has_tickets)
+        if not unexpected or not self.has_tickets:
             if seen and self.order.state in ("confirmed", "refunding", "refunded"):
                 excess = sum(each.amount for each in unexpected)
                 await self.connection.execute(_SET_OVERPAID, {"order": self.order.id, "amount": excess})
@@ -191,31 +218,69 @@ class Books:
             self.refunds, _ = match(self.refunds, [named], self.now, new_id, has_tickets=True)
         return None
 
+    def book_expected(self, seen: Sequence[ProviderRefund]) -> bool:
+        """Like `book` for a simple order, if it has owed all these refunds. Returns whether it has."""
+        refunds, unexpected = match(self.refunds, seen, self.now, new_id, has_tickets=self.has_tickets)
+        if not unexpected:
+            self.refunds = refunds
+        return not unexpected
+
     async def owe_rest(self) -> None:
         """Owe all money that an order without tickets still has."""
-        rest = self.order.captured - sum_of(self.refunds)
-        if rest > 0 and self.order.state in ("refunding", "refunded"):
+        if self.owes_rest:
             await prepare_change(self.connection, self.order.id)
-            for kept in (each for each in self.refunds if (each.paid_by, each.state) == (WON_BACK, "done")):
-                self.reverse(kept, kept.amount)
-            items = scaled(items_of(await lines_in(self.connection, self.order.id)), rest)
-            refund = await self.owe(items, self.order.reason, is_whole=True)
-            if self.is_paid_at_desk and "confirmed@" not in self.order.steps:
-                # The desk takes money only after the sale has succeeded.
-                self.put(moved(refund, "done", self.now))
+            items = self.take_rest(await lines_in(self.connection, self.order.id))
+            self._end_untaken(await self.owe(items, self.order.reason, is_whole=True))
+
+    def take_rest(self, lines: Sequence[Line]) -> tuple[Item, ...]:
+        """Owe again what a dispute has returned. Returns the items of all other money that the order still has."""
+        rest = self.order.captured - sum_of(self.refunds)
+        for kept in (each for each in self.refunds if (each.paid_by, each.state) == (WON_BACK, "done")):
+            self.reverse(kept, kept.amount)
+        return scaled(items_of(lines), rest)
+
+    def owe_credited_rest(self, items: Sequence[Item], credit_note: str) -> None:
+        """Add the last refund of a simple order, for the items of `take_rest`."""
+        refund = self._new_refund(items, self.order.reason, credit_note, is_whole=True)
+        self.put(refund)
+        self._end_untaken(refund)
+
+    def _end_untaken(self, refund: Refund) -> None:
+        """The desk takes money only after the sale has succeeded."""
+        if self.is_paid_at_desk and "confirmed@" not in self.order.steps:
+            self.put(moved(refund, "done", self.now))
 
 
 @asynccontextmanager
 async def open_books(connection: Any, order_id: str) -> AsyncIterator[Books]:
-    """Lock an order in the caller's transaction, and save its refunds at the end. Raises `NoOrder`."""
-    order = await lock_order(connection, order_id)
-    (now,) = await (await connection.execute("SELECT clock_timestamp()")).fetchone()
-    before = [refund_of(row) for row in await (await connection.execute(_OF_ORDERS, [[order_id]])).fetchall()]
-    books = Books(connection, order, now, list(before))
+    """Lock an order in the caller's transaction, and save its refunds at the end. Raises `NoOrder`.
+
+    Whoever adds a refund sends it at once. The queue takes it over if that fails.
+    """
+    (books,) = await _read_books(connection, [await lock_order(connection, order_id)])
     await books.owe_rest()
     yield books
     await books.divide_by_method()
-    await _save(books, {each.id: each for each in before})
+    await _save(connection, [books], RETRY_S)
+
+
+@asynccontextmanager
+async def open_simple_books(
+    connection: Any, orders: Sequence[Order], *, queue_in_s: float = RETRY_S
+) -> AsyncIterator[list[Books]]:
+    """Like `open_books`, for orders from `lock_simple_orders`. The number of statements does not follow theirs.
+
+    The queue takes new refunds over after `queue_in_s`.
+    """
+    all_books = await _read_books(connection, orders)
+    if owing := {books.order.id: books for books in all_books if books.owes_rest}:
+        lines = await prepare_changes(connection, list(owing))
+        rests = dict(await paced((order_id, books.take_rest(lines[order_id])) for order_id, books in owing.items()))
+        numbers = await issue_credit_notes(connection, rests)
+        for order_id, books in owing.items():
+            books.owe_credited_rest(rests[order_id], numbers.get(order_id, ""))
+    yield all_books
+    await _save(connection, all_books, queue_in_s)
 
 
 async def refunds_of(postgres: Postgres, order_ids: Collection[str]) -> list[Refund]:
@@ -247,33 +312,71 @@ def new_id() -> str:
     return str(uuid.uuid4())
 
 
-async def _save(books: Books, before: dict[str, Refund]) -> None:
-    connection, order = books.connection, books.order
-    changed = [each for each in books.refunds if each != before.get(each.id)]
-    for refund in changed:
-        values = {name: getattr(refund, name) for name in (*_NAMES, "amount")}
-        is_watched = refund.state in ("requested", "pending", "done") and not refund.by_hand
-        is_watched |= refund.state == "failed" and is_about_dispute(refund.problem)
-        await connection.execute(
-            _SAVE, values | {"items": Jsonb(items_to_json(refund.items)), "is_watched": is_watched}
-        )
-    refunded = sum_of(books.refunds, "done")
-    if changed or refunded != order.refunded:
-        await order_state.set_refunded(connection, order.id, refunded)
-    is_settled = refunded == order.captured
-    ends = order.state == "refunding" and is_settled
-    if ends or (order.state == "refunded" and not is_settled):
-        await step_in(connection, Transition(order.id, "refunded" if ends else "refund_failed"))
-    told = [each for each in changed if each.id not in books.untold]
+async def _read_books(connection: Any, orders: Sequence[Order]) -> list[Books]:
+    (now,) = await (await connection.execute("SELECT clock_timestamp()")).fetchone()
+    refunds: dict[str, list[Refund]] = defaultdict(list)
+    cursor = await connection.execute(_OF_ORDERS, [[order.id for order in orders]])
+    for refund in map(refund_of, await cursor.fetchall()):
+        refunds[refund.order_id].append(refund)
+    return [Books(connection, order, now, refunds[order.id]) for order in orders]
+
+
+async def _save(connection: Any, all_books: Sequence[Books], queue_in_s: float) -> None:
+    rows: list[dict[str, Any]] = []
+    sums: dict[str, int] = {}
+    steps: list[Transition] = []
+    events: list[Event] = []
+    additions: list[Event] = []
+    for books in all_books:
+        order = books.order
+        changed = [each for each in books.refunds if each != books.stored.get(each.id)]
+        rows += map(_row_of, changed)
+        refunded = sum_of(books.refunds, "done")
+        if changed or refunded != order.refunded:
+            sums[order.id] = refunded
+        is_settled = refunded == order.captured
+        ends = order.state == "refunding" and is_settled
+        if ends or (order.state == "refunded" and not is_settled):
+            steps.append(Transition(order.id, "refunded" if ends else "refund_failed"))
+        if not ends:
+            events += _events_of(books, changed)
+        elif any(each.moved_to for each in books.refunds):
+            # "order.refunded" already tells of the last refund.
+            about = _about(_with_news(books, changed, "refund.done"))
+            additions.append(Event(order.id, order.event_id, "order.refunded", about))
+    if rows:
+        await connection.execute(_SAVE, [queue_in_s, records(rows)])
+    if sums:
+        await order_state.set_refunded(connection, sums)
+    if steps:
+        await steps_in(connection, steps)
+    await write_events(connection, events)
+    for event in additions:
+        await connection.execute(_ADD_TO_EVENT, [Jsonb(event.payload), event.booking_id])
+
+
+def _row_of(refund: Refund) -> dict[str, Any]:
+    values = {name: getattr(refund, name) for name in (*_NAMES, "amount")}
+    is_watched = refund.state in ("requested", "pending", "done") and not refund.by_hand
+    is_watched |= refund.state == "failed" and is_about_dispute(refund.problem)
+    return values | {"items": items_to_json(refund.items), "is_watched": is_watched}
+
+
+def _events_of(books: Books, changed: Sequence[Refund]) -> Iterator[Event]:
+    order = books.order
     for kind in ("refund.waiting", "refund.failed", "refund.done"):
-        news = [each for each in told if _news(before.get(each.id), each, books.now) == kind]
-        about = {"amount": sum_of(news), "refund": news[0].id if news else ""}
-        # "order.refunded" already tells of the last refund.
-        if news and not ends:
-            payload = about | {"currency": order.currency, "is_whole": news[0].is_whole}
-            await write_event(connection, order.id, order.event_id, kind, payload)
-        elif ends and kind == "refund.done" and any(each.moved_to for each in books.refunds):
-            await connection.execute(_ADD_TO_EVENT, [Jsonb(about), order.id])
+        if news := _with_news(books, changed, kind):
+            payload = _about(news) | {"currency": order.currency, "is_whole": news[0].is_whole}
+            yield Event(order.id, order.event_id, kind, payload)
+
+
+def _with_news(books: Books, changed: Sequence[Refund], kind: str) -> list[Refund]:
+    told = (each for each in changed if each.id not in books.untold)
+    return [each for each in told if _news(books.stored.get(each.id), each, books.now) == kind]
+
+
+def _about(news: Sequence[Refund]) -> dict[str, Any]:
+    return {"amount": sum_of(news), "refund": news[0].id if news else ""}
 
 
 def _news(before: Refund | None, after: Refund, now: datetime) -> str:

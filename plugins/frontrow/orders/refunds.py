@@ -5,10 +5,11 @@ request pays nothing twice, also under a new idempotency key.
 """
 
 import uuid
+from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import structlog
 import trio
@@ -21,18 +22,19 @@ from plugins.frontrow.core.payment import WON_BACK, Payment, ProviderRefund
 from plugins.frontrow.core.pricing import with_voucher
 from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.orders.exchange_links import share_of, without_money
-from plugins.frontrow.orders.invoices import prepare_change
+from plugins.frontrow.orders.invoices import lock_numbers, prepare_change
 from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused, in_background
 from plugins.frontrow.orders.purchase_voucher import lock_purchase, voucher_of
 from plugins.frontrow.orders.purchases import Purchase
-from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, purchase_of, refunds_of
+from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, open_simple_books, purchase_of, refunds_of
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, moved, renewed, sum_of
-from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
+from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition, lock_simple_orders, steps_in
 from plugins.frontrow.sale.hold_service import HoldService
 from plugins.frontrow.sale.sold_places import read_places
+from plugins.frontrow.seats.batcher import Batcher
 from plugins.frontrow.trail import log_action
 
-AT_ONCE_MAX: Final = 8
+AT_ONCE_MAX: Final = 16
 RETRY_S_MAX: Final = 300
 """The longest pause before FrontRow asks again about a requested or pending refund."""
 WATCH_DAYS: Final = 35
@@ -56,7 +58,7 @@ _REST: Final = """
 UPDATE frontrow.refunds
    SET try_at = CASE WHEN done_at > clock_timestamp() - make_interval(days => %s)
                      THEN clock_timestamp() + interval '1 day' END
- WHERE order_id = %s AND state = 'done' AND try_at IS NOT NULL
+ WHERE order_id = ANY(%s::uuid[]) AND state = 'done' AND try_at IS NOT NULL
 """
 _REST_FAILED: Final = "UPDATE frontrow.refunds SET try_at = NULL WHERE order_id = %s AND state = 'failed'"
 _UNDIVIDED: Final = """
@@ -76,8 +78,13 @@ class AlreadyPaid(HostError):
     """The provider has paid the refund meanwhile, or is paying it."""
 
 
+class _Seen(NamedTuple):
+    order_id: str
+    refunds: Sequence[ProviderRefund]
+
+
 class Refunds:
-    """Any number of tasks and hosts may use it at once. Something must call `settle_due` regularly."""
+    """Any number of tasks and hosts may use it at once. `batcher` must run, and something must call `settle_due`."""
 
     def __init__(
         self,
@@ -92,6 +99,12 @@ class Refunds:
         self._provider = provider
         self._hold_service = hold_service
         self._log = log
+        self.batcher = Batcher(self._book_simple, lambda seen: [seen.order_id], batch_max=AT_ONCE_MAX, statements_max=1)
+        self._sending: Counter[str] = Counter()
+
+    def is_sending(self, order_id: str) -> bool:
+        """Whether this process waits for the provider's answer to a refund of the order, and will book it."""
+        return order_id in self._sending
 
     async def of_order(self, order_id: str) -> list[Refund]:
         """The refunds of an order that count, the oldest first."""
@@ -139,6 +152,21 @@ class Refunds:
                 unused -= total_of(items)
                 refunds[each] = await self.owe_part(connection, each, items, VOUCHER_PASSED_ON)
         return refunds
+
+    async def end_simple(self, order_ids: Sequence[str], reason: str) -> list[str]:
+        """End those of the orders that are confirmed and simple, in one transaction. Returns their ids.
+
+        Their refunds are left to the queue, which keeps the provider's rate limit.
+        """
+        async with self._postgres.transaction() as connection:
+            locked = await lock_simple_orders(connection, order_ids)
+            await lock_numbers(connection)
+            steps = [Transition(order.id, "refund", reason=reason) for order in locked if order.state == "confirmed"]
+            ended = await steps_in(connection, steps)
+            async with open_simple_books(connection, ended, queue_in_s=0):
+                pass
+        await self._hold_service.put_back_on_sale(*(order.hold for order in ended))
+        return [order.id for order in ended]
 
     async def settle_ended(self, order_id: str) -> None:
         """Like `settle`, for an order that has just lost its tickets. Its voucher first goes to those that remain."""
@@ -271,13 +299,17 @@ class Refunds:
             return not any(each.state == "requested" and each.id == refund.id for each in refunds)
         total = sum_of([each for each in refunds if not each.by_hand], "pending", "done") + refund.amount
         assert order.payment_id is not None, "money has a payment"
+        self._sending[order.id] += 1
         try:
             payment = await self._provider.refund(order.payment_id, total, refund.id, refund.attempt)
         except (Refused, OutcomeUnknown) as error:
             await self._note_error(refund, error)
             return isinstance(error, Refused)
-        await self.accept(order.id, payment)
-        return True
+        else:
+            await self.accept(order.id, payment)
+            return True
+        finally:
+            self._sending -= Counter([order.id])
 
     async def _note_error(self, refund: Refund, error: Exception) -> None:
         problem = (error.reason if isinstance(error, Refused) else str(error))[:PROBLEM_CHARS_MAX]
@@ -292,6 +324,26 @@ class Refunds:
                 books.put(replace(now, problem=problem, attempt=now.attempt + isinstance(error, ProviderError)))
 
     async def _book(self, order_id: str, seen: Sequence[ProviderRefund]) -> Books:
+        return await self.batcher.ask(_Seen(order_id, seen)) or await self._book_alone(order_id, seen)
+
+    async def _book_simple(self, all_seen: Sequence[_Seen]) -> list[Books | None]:
+        """Book what simple orders have expected, in one transaction. Each other order gets None."""
+        seen = dict(all_seen)
+        try:
+            async with self._postgres.transaction() as connection:
+                orders = await lock_simple_orders(connection, list(seen))
+                async with open_simple_books(connection, orders) as all_books:
+                    booked = {each.order.id: each for each in all_books if each.book_expected(seen[each.order.id])}
+                await _rest(connection, [each for each in all_seen if each.order_id in booked])
+        except ServiceError:
+            raise
+        except Exception:
+            # One order's fault must not stop the others.
+            self._log.exception("refunds cannot be booked together")
+            booked = {}
+        return [booked.get(each.order_id) for each in all_seen]
+
+    async def _book_alone(self, order_id: str, seen: Sequence[ProviderRefund]) -> Books:
         async with self._books(order_id) as books:
             whole = await books.book(seen, self._provider.unit(books.order.currency))
         if whole is not None:
@@ -306,9 +358,7 @@ class Refunds:
                     await books.book(seen)
         if whole is not None:
             await self._leave_voucher(order_id)
-        if seen:
-            days = WATCH_DAYS if any(each.can_fail for each in seen) else 0
-            await self._postgres.execute(_REST, [days, order_id])
+        await _rest(self._postgres, [_Seen(order_id, seen)])
         return books
 
     async def _leave_voucher(self, order_id: str) -> list[str]:
@@ -338,6 +388,17 @@ class Refunds:
         except Exception:
             # One order's fault must not stop the other refunds.
             self._log.exception("a refund cannot be settled", order=order_id)
+
+
+async def _rest(database: Any, all_seen: Sequence[_Seen]) -> None:
+    """Set the next check of the done refunds that the provider has just reported."""
+    orders_by_days: dict[int, list[str]] = {}
+    for order_id, refunds in all_seen:
+        if refunds:
+            days = WATCH_DAYS if any(each.can_fail for each in refunds) else 0
+            orders_by_days.setdefault(days, []).append(order_id)
+    for days, order_ids in orders_by_days.items():
+        await database.execute(_REST, [days, order_ids])
 
 
 async def _log(books: Books, actor: str, action: str, refund: Refund) -> None:

@@ -20,7 +20,7 @@ from host.api import (
     outbound_transport,
     run_polling,
 )
-from plugins.frontrow.orders import demo_reset
+from plugins.frontrow.orders import demo_reset, search_index
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.demo_reset import DemoReset
 from plugins.frontrow.orders.free_bookings import FreeBookings
@@ -33,6 +33,7 @@ from plugins.frontrow.orders.payments import HttpPaymentProvider, PaymentProvide
 from plugins.frontrow.orders.plugin_provider import PluginProvider
 from plugins.frontrow.orders.refunds import AT_ONCE_MAX as REFUNDS_AT_ONCE_MAX
 from plugins.frontrow.orders.routes import OrderRoutes
+from plugins.frontrow.orders.search_index import SearchIndex
 from plugins.frontrow.orders.simulated.ledger import Ledger
 from plugins.frontrow.orders.simulated.provider import SimulatedProvider
 from plugins.frontrow.orders.simulated.server import IDLE_S, serve_loopback
@@ -107,11 +108,19 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     checkout = Checkout(sale.hold_service, store, provider, sale.venues, ctx.postgres, settings, ctx.log, mode)
     await nursery.start(checkout.run)
     invoices = Invoices(ctx.postgres)
+
+    async def send_refunds() -> int:
+        # The workers of a host share the provider's rate limit.
+        return await checkout.refunds.settle_due() if ctx.siblings.is_leader else 0
+
     for work, batch_max, text, wait_for_work in (
-        (checkout.refunds.settle_due, REFUNDS_AT_ONCE_MAX, "refunds are not sent now", seats.queues.waiter("refunds")),
+        (send_refunds, REFUNDS_AT_ONCE_MAX, "refunds are not sent now", seats.queues.waiter("refunds")),
         (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now", seats.queues.waiter("invoices")),
     ):
         nursery.start_soon(run_polling, work, QUEUE_INTERVAL_S, SideJob(ctx.log, text), batch_max, wait_for_work)
+    index, outage = SearchIndex(ctx.postgres), SideJob(ctx.log, "new orders are not indexed for the search now")
+    pace = search_index.INTERVAL_S, outage, search_index.AT_ONCE_MAX, seats.queues.waiter("search")
+    nursery.start_soon(run_polling, index.index_due, *pace)
     reset, outage = DemoReset(ctx.postgres, sale.hold_service), SideJob(ctx.log, "samples are not reset now")
     nursery.start_soon(run_polling, reset.delete_due, demo_reset.INTERVAL_S, outage, demo_reset.AT_ONCE_MAX)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)

@@ -39,35 +39,54 @@ SELECT {ORDER_COLUMNS} FROM known
 OF_HOLDS: Final = f"SELECT {ORDER_COLUMNS} FROM frontrow.orders AS known WHERE known.hold_nonce = ANY(%s)"
 FIND_MANY: Final = f"SELECT {ORDER_COLUMNS} FROM frontrow.orders AS known WHERE known.id = ANY(%s::uuid[])"
 
-# The seats of an order that had them, back on sale: behind the step, in the same transaction. Rows are locked in the
-# order of a claim: seats, areas, buyers.
+# The seats of the orders `ids` that had them, back on sale: behind the step, in the same transaction. Rows are locked
+# in the order of a claim: seats, areas, buyers.
 FREE: Final = f"""
 WITH freed AS (
     UPDATE frontrow.booking_seats SET released_at = clock_timestamp()
-     WHERE booking_id = %(id)s AND released_at IS NULL
-    RETURNING seat_id
+     WHERE booking_id = ANY(%(ids)s::uuid[]) AND released_at IS NULL
+    RETURNING booking_id, seat_id
 ), locked AS MATERIALIZED (
-    SELECT id FROM frontrow.seats WHERE id IN (SELECT seat_id FROM freed) ORDER BY id FOR UPDATE
+    SELECT id FROM frontrow.seats WHERE id = ANY(ARRAY(SELECT seat_id FROM freed)) ORDER BY id FOR UPDATE
 ), seat AS (
     UPDATE frontrow.seats SET booking_id = NULL
-     WHERE id IN (SELECT id FROM locked) AND booking_id = %(id)s
+     WHERE id = ANY(ARRAY(TABLE locked)) AND booking_id = ANY(%(ids)s::uuid[])
     RETURNING id
 ), places AS (
     UPDATE frontrow.booking_areas SET released_at = clock_timestamp()
-     WHERE booking_id = %(id)s AND released_at IS NULL
-    RETURNING area_id, quantity
+     WHERE booking_id = ANY(%(ids)s::uuid[]) AND released_at IS NULL
+    RETURNING booking_id, area_id, quantity
+), locked_areas AS MATERIALIZED (
+    SELECT id FROM frontrow.areas WHERE id = ANY(ARRAY(SELECT area_id FROM places)) AND {after("seat")}
+     ORDER BY id FOR NO KEY UPDATE
 ), area AS (
-    UPDATE frontrow.areas SET sold = sold - places.quantity FROM places
-     WHERE areas.id = places.area_id AND {after("seat")}
+    UPDATE frontrow.areas SET sold = sold - (SELECT sum(quantity) FROM places WHERE area_id = areas.id)
+     WHERE id = ANY(ARRAY(TABLE locked_areas))
     RETURNING id
+), given_back AS (
+    SELECT event_id, buyer, sum(quantity) AS places
+      FROM (SELECT booking_id, 1 FROM freed UNION ALL SELECT booking_id, quantity FROM places) AS sale (id, quantity)
+      JOIN frontrow.bookings AS booking USING (id) WHERE booking.id = ANY(%(ids)s::uuid[]) GROUP BY event_id, buyer
+), locked_buyers AS MATERIALIZED (
+    SELECT given_back.* FROM (TABLE given_back ORDER BY event_id, buyer) AS given_back, LATERAL (
+           SELECT FROM frontrow.buyer_counts
+            WHERE (event_id, buyer) = (given_back.event_id, given_back.buyer) AND {after("area")} FOR UPDATE) AS known
 ), counted AS (
-    UPDATE frontrow.buyer_counts AS known
-       SET places = known.places - (SELECT count(*) FROM freed) - coalesce((SELECT sum(quantity) FROM places), 0)
-      FROM frontrow.bookings AS booking
-     WHERE booking.id = %(id)s AND (known.event_id, known.buyer) = (booking.event_id, booking.buyer)
-       AND {after("area")}
+    UPDATE frontrow.buyer_counts AS known SET places = known.places - locked_buyers.places FROM locked_buyers
+     WHERE (known.event_id, known.buyer) = (locked_buyers.event_id, locked_buyers.buyer)
 )
-UPDATE frontrow.bookings SET state = 'cancelled' WHERE id = %(id)s AND state IN ('claimed', 'confirmed')
+UPDATE frontrow.bookings SET state = 'cancelled' WHERE id = ANY(%(ids)s::uuid[]) AND state IN ('claimed', 'confirmed')
+"""
+# With OFFSET 0, each order is looked up in these tables, whatever their size.
+_IS_SIMPLE: Final = """NOT EXISTS (
+    SELECT FROM frontrow.exchanges WHERE order_id = known.id UNION ALL
+    SELECT FROM frontrow.exchanges WHERE source_id = known.id UNION ALL
+    SELECT FROM frontrow.disputes WHERE order_id = known.id UNION ALL
+    SELECT FROM frontrow.overpayments WHERE order_id = known.id OFFSET 0)"""
+FIND_SIMPLE: Final = f"{FIND_MANY} AND {_IS_SIMPLE} ORDER BY known.id"
+LOCK_SIMPLE: Final = f"""
+SELECT id::text FROM frontrow.orders AS known WHERE id = ANY(%s::uuid[]) AND {_IS_SIMPLE}
+ ORDER BY known.id FOR NO KEY UPDATE
 """
 LOCK: Final = f"SELECT {ORDER_COLUMNS} FROM frontrow.orders AS known WHERE known.id = %s FOR NO KEY UPDATE"
 OF_EVENT: Final = f"""

@@ -1,5 +1,6 @@
 """Stores orders: one per hold, moved by conditional updates, many per statement."""
 
+import uuid
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
@@ -19,8 +20,10 @@ from plugins.frontrow.orders.models import BuyerDetails
 from plugins.frontrow.orders.statements import (
     BY_HAND,
     FIND_MANY,
+    FIND_SIMPLE,
     FREE,
     LOCK,
+    LOCK_SIMPLE,
     NEW_MANY,
     OF_EVENT,
     OF_HOLDS,
@@ -233,7 +236,7 @@ class OrderStore:
 
     async def _apply_and_free(self, transition: Transition) -> tuple[Order, bool] | None:
         async with self._postgres.transaction() as connection:
-            return await _step(connection, self._step_sql, transition)
+            return next(iter(await _steps(connection, self._step_sql, [transition])), None)
 
 
 async def find_by_hold(connection: Any, hold: Hold) -> Order | None:
@@ -250,25 +253,45 @@ async def insert_order(connection: Any, new: NewOrder) -> Order | None:
     return None if row is None else _order(row)
 
 
+async def insert_orders(connection: Any, news: Sequence[NewOrder]) -> list[Order]:
+    """Like `insert_order`, for holds that have no orders yet. Raises as `made_or_found` does, too."""
+    cursor = await connection.execute(NEW_MANY, [records(map(_columns_of_new, news))])
+    made = {order.id: order for order in map(_order, await cursor.fetchall())}
+    return [made.get(new.id) or made_or_found(await insert_order(connection, new)) for new in news]
+
+
 async def lock_order(connection: Any, order_id: str) -> Order:
     """Lock an order until the caller's transaction ends. Raises `NoOrder`."""
     return _order(_known(await (await connection.execute(LOCK, [order_id])).fetchone()))
 
 
+async def lock_simple_orders(connection: Any, order_ids: Sequence[str]) -> list[Order]:
+    """Lock and read those of the orders that have no exchange, dispute or overpayment.
+
+    The orders of an exchange have a lock order of their own, so they cannot be locked in bulk.
+    """
+    locked = [order_id for (order_id,) in await (await connection.execute(LOCK_SIMPLE, [list(order_ids)])).fetchall()]
+    # An exchange may have ended while the lock was awaited.
+    return list(map(_order, await (await connection.execute(FIND_SIMPLE, [locked])).fetchall()))
+
+
 async def step_in(connection: Any, transition: Transition) -> None:
     """Take a step in the caller's transaction. A step that frees places frees them in Postgres, but not in Redis."""
-    await _step(connection, STEP_MANY, transition)
+    await _steps(connection, STEP_MANY, [transition])
 
 
-async def _step(connection: Any, sql: str, transition: Transition) -> tuple[Order, bool] | None:
-    cursor = await connection.execute(sql, [records([_columns_of(transition)])])
-    row = await cursor.fetchone()
-    if row is None:
-        return None
-    has_moved = bool(row[-1])
-    if has_moved and STEPS[transition.name].frees:
-        await connection.execute(FREE, {"id": transition.id})
-    return _order(row[:-1]), has_moved
+async def steps_in(connection: Any, transitions: Sequence[Transition]) -> list[Order]:
+    """Like `step_in`, for one step each of several orders. Returns the orders that have moved."""
+    return [order for order, has_moved in await _steps(connection, STEP_MANY, transitions) if has_moved]
+
+
+async def _steps(connection: Any, sql: str, transitions: Sequence[Transition]) -> list[tuple[Order, bool]]:
+    cursor = await connection.execute(sql, [records(map(_columns_of, transitions))])
+    results = [(_order(row[:-1]), bool(row[-1])) for row in await cursor.fetchall()]
+    freeing = {uuid.UUID(transition.id) for transition in transitions if STEPS[transition.name].frees}
+    if freed := [order.id for order, has_moved in results if has_moved and uuid.UUID(order.id) in freeing]:
+        await connection.execute(FREE, {"ids": freed})
+    return results
 
 
 def made_or_found(order: Order | None) -> Order:

@@ -5,6 +5,7 @@ whether the sale is open, the seats are free, and the area has places left. If n
 """
 
 import secrets
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -219,18 +220,24 @@ class HoldService:
             self._update_map(hold, FREE)
         await self.drop_counts(hold)
 
-    async def put_back_on_sale(self, hold: Hold) -> None:
+    async def put_back_on_sale(self, *holds: Hold) -> None:
         """Seats that were sold are free or kept back again: let Redis and the map know.
 
         A hold that Redis was too slow to grant may have been granted after its seats were sold.
         """
-        await self.holds.release(hold)
-        await self.holds.unmark_sold(hold.event_id, hold.seats)
-        self._update_map(hold, FREE)
+        seats_by_event: dict[int, list[int]] = defaultdict(list)
+        for hold in holds:
+            await self.holds.release(hold)
+            seats_by_event[hold.event_id] += hold.seats
+        for event_id, seats in seats_by_event.items():
+            await self.holds.unmark_sold(event_id, seats)
+        for hold in holds:
+            self._update_map(hold, FREE)
         # Without the database, the map learns it at its next reload.
         with suppress(ServiceError):
-            if rows := await self._postgres.fetch_all(_BLOCKED, [list(hold.seats)]):
-                self._live.update(hold.event_id, [seat for (seat,) in rows], BLOCKED)
+            for event_id, seats in seats_by_event.items():
+                if rows := await self._postgres.fetch_all(_BLOCKED, [seats]):
+                    self._live.update(event_id, [seat for (seat,) in rows], BLOCKED)
 
     def record_sale(self, hold: Hold) -> None:
         """A hold was sold: what Redis counted of it is counted by the tables from now on."""

@@ -282,7 +282,7 @@ async def _freeing(scratch: Scratch, is_out: bool) -> None:
     order = await scratch.paid_order(STEP_MANY)
     await scratch.step(STEP_MANY, order, "refund")
     if not is_out:
-        await scratch.execute(FREE, {"id": order})
+        await scratch.execute(FREE, {"ids": [order]})
 
 
 async def _release_token(bench: Bench, is_out: bool) -> int:

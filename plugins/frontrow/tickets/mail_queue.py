@@ -40,9 +40,10 @@ IS_LOST: Final = f"""(mail.state = 'given_up' AND NOT mail.is_dismissed AND mail
 """Whether `mail` was given up, and its buyer still lacks the news."""
 SKIP_MAILS: Final = f"""
 INSERT INTO frontrow.mails (position, booking_id, kind, state, last_answer, is_dismissed)
-SELECT position, booking_id, 'tickets', 'given_up', '{_NEEDLESS}', true FROM frontrow.outbox WHERE booking_id = %s
+SELECT position, booking_id, 'tickets', 'given_up', '{_NEEDLESS}', true FROM frontrow.outbox
+ WHERE booking_id = ANY(%s::uuid[])
 """
-"""Keeps the relay of any release from queueing the e-mail of a new order. For the order's transaction."""
+"""Keeps the relay of any release from queueing the e-mails of new orders. For the orders' transaction."""
 
 # The e-mails of one order go out in order, so that the newest one is true.
 _LEASE: Final = """

@@ -18,13 +18,16 @@ from plugins.frontrow.office.import_headings import MEANINGS, VERDICTS
 from plugins.frontrow.office.import_nights import Nights
 from plugins.frontrow.office.import_places import place_name_of
 from plugins.frontrow.office.import_plan import ImportPlan, quantity_of
-from plugins.frontrow.office.imports import RUNS, plan_import, run_import, undo_run
+from plugins.frontrow.office.imports import RUNS, plan_import, start_import, start_undo
 from plugins.frontrow.office.ticket_table import ROWS_MAX, TOO_LARGE, Rows, Table, packed, read_table
+from plugins.frontrow.pacing import fetch_paced
 from plugins.frontrow.sale.performances import Performance, with_local_times
 from plugins.frontrow.sale.table_file import Remark, UnreadableTable
 
-_ELSEWHERE: Final = "SELECT count(DISTINCT digest) FROM frontrow.imported_tickets WHERE digest = ANY(%s)"
-_BOOKED: Final = "SELECT digest FROM frontrow.imported_tickets WHERE event_id = %s"
+_ELSEWHERE: Final = (
+    "SELECT count(DISTINCT digest) FROM frontrow.imported_tickets WHERE digest = ANY(string_to_array(%s, ' '))"
+)
+_BOOKED: Final = "SELECT digest FROM frontrow.imported_tickets WHERE event_id = %(event)s"
 _NOTES: Final = "SELECT note FROM frontrow.imported_tickets WHERE booking_id = %s AND note <> '' ORDER BY place_id, nth"
 
 _ANSWERS_BYTES: Final = 256 * 1024
@@ -32,6 +35,7 @@ _ANSWERS_BYTES: Final = 256 * 1024
 _MANY_PLACES: Final = "The quantities add up to more than {most} places. Check that column, or split the file."
 _OPEN: Final = "Nothing was imported, because the file needs your answers."
 _CHANGED: Final = "Nothing was imported, because you changed an answer. Check this new preview first."
+_BUSY: Final = "Nothing was imported, because earlier work on this performance is still running. Try again after it."
 _FIELDS: Final = {
     "file": FILE,
     "anyway": {"type": "array", "items": TEXT},
@@ -78,17 +82,19 @@ class ImportPages:
     async def import_page(self, event_id: int, **shown: object) -> str:
         event = await self._guard.performance(event_id)
         runs = [with_local_times(row, event.time_zone) for row in await self._ctx.postgres.fetch_all(RUNS, [event_id])]
-        return await render_template("import.html", performance=event, runs=runs, **shown)
+        jobs = await self._guard.office().jobs.progress(event_id, "import", "undo import")
+        return await render_template("import.html", performance=event, runs=runs, jobs=jobs, **shown)
 
     @Takes(_FIELDS)
     async def import_file(self, event_id: int) -> ResponseReturnValue:
-        started_at = trio.current_time()
         event = await self._guard.performance(event_id)
         form = await request.form
         files = await request.files
         if "undo" in form:
-            await undo_run(self._ctx.postgres, self._guard.office().operators, event_id, form["undo"], account().name)
-            return await self.import_page(event_id, undone=form["undo"])
+            job = await start_undo(
+                self._ctx.postgres, self._guard.office().jobs, event_id, form["undo"], account().name
+            )
+            return await self.import_page(event_id, undone=None if job.is_running else form["undo"])
         data = files["file"].read() if "file" in files else form.get("table", "").encode()
         try:
             preview = await trio.to_thread.run_sync(_preview_of, data, form, event, language_now())
@@ -107,26 +113,25 @@ class ImportPages:
         if is_confirmed:
             # One box stands for all places of its row.
             anyway = " ".join(form.getlist("anyway")).split()
-            return await self._import(event, preview, preview.rows, anyway, started_at)
+            return await self._import(event, preview, preview.rows, anyway)
         async with self._turn:
             plan = await plan_import(self._ctx.postgres, self._guard.office().sale, event_id, preview.rows)
         return await self._plan_page(event_id, preview, plan, imported=None)
 
-    async def _import(
-        self, event: Performance, preview: _Preview, rows: Rows, anyway: list[str], started_at: float
-    ) -> str:
-        postgres = self._ctx.postgres
-        sale = self._guard.office().sale
+    async def _import(self, event: Performance, preview: _Preview, rows: Rows, anyway: list[str]) -> str:
+        postgres, office = self._ctx.postgres, self._guard.office()
         async with self._turn:
-            plan = await plan_import(postgres, sale, event.event_id, rows, *anyway)
-            spent_s = trio.current_time() - started_at
-            imported = await run_import(postgres, sale, event, plan, account().name, spent_s)
-        # A second plan of a large file would not fit into the rest of the request's time.
-        plan.note_booked({digest for (digest,) in await postgres.fetch_all(_BOOKED, [event.event_id])})
-        return await self._plan_page(event.event_id, preview, plan, imported)
+            if any(job.is_running for job in await office.jobs.progress(event.event_id, "import", "undo import")):
+                return await self.import_page(event.event_id, remarks=[Remark(_BUSY)])
+            plan = await plan_import(postgres, office.sale, event.event_id, rows, *anyway)
+            job = await start_import(office.jobs, plan, account().name)
+        if job.is_running:
+            return await self.import_page(event.event_id)
+        plan.note_booked({digest for (digest,) in await fetch_paced(postgres, _BOOKED, {"event": event.event_id})})
+        return await self._plan_page(event.event_id, preview, plan, job.succeeded)
 
     async def _plan_page(self, event_id: int, preview: _Preview, plan: ImportPlan, imported: int | None) -> str:
-        reused = await self._ctx.postgres.fetch_value(_ELSEWHERE, [[each.digest for each in plan.ready]])
+        reused = await self._ctx.postgres.fetch_value(_ELSEWHERE, [" ".join(each.digest for each in plan.ready)])
         return await self.import_page(
             event_id, remarks=preview.remarks, preview=preview, plan=plan, imported=imported, reused=reused
         )

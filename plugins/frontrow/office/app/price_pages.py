@@ -7,7 +7,6 @@ from decimal import Decimal
 from functools import partial
 from typing import Final
 
-import trio
 from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
@@ -17,6 +16,7 @@ from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import FLAG, NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.performance_fields import category_fields, price_fields, rate_refusal, reduction_fields
 from plugins.frontrow.office.app.texts import say
+from plugins.frontrow.office.bulk_jobs import steps_of
 from plugins.frontrow.office.prices import REDUCTIONS_MAX, InvalidPrices, Tier
 from plugins.frontrow.office.programme import PerformanceEdit
 from plugins.frontrow.office.tax_guard import RateUndecided
@@ -25,8 +25,7 @@ from plugins.frontrow.sale import reductions
 from plugins.frontrow.sale.venue_plan import PRICE_MAX
 
 NAME_CHARS_MAX = 80
-CORRECTIONS_S = 20.0
-"""One press corrects invoices for this long, so that no proxy gives up. The page then offers the rest."""
+
 
 _WHOLE_FORM: Final = ""
 """The name under which a form keeps an error that belongs to no field."""
@@ -59,13 +58,9 @@ class PricePages:
     async def correct_rates(self, event_id: int) -> ResponseReturnValue:
         """Correct the invoices whose tax rates differ from those of their categories."""
         await self._performance(event_id)
-        invoices, corrected = self._office().orders.invoices, 0
-        ends_at = trio.current_time() + CORRECTIONS_S
-        for order_id in await invoices.with_other_rates(event_id):
-            corrected += await invoices.correct(order_id, with_rates=True, actor=account().name)
-            if trio.current_time() > ends_at:
-                break
-        return redirect(url_for("prices", event_id=event_id, corrected=corrected), 303)
+        steps = steps_of(await self._office().orders.invoices.with_other_rates(event_id))
+        job = await self._office().jobs.start("correct invoices", event_id, account().name, steps)
+        return redirect(url_for("prices", event_id=event_id, corrected=None if job.is_running else job.succeeded), 303)
 
     @Takes(texts("remove", "currency", "name-*", "price-*", "tax-*", SHOWN_FIELD))
     async def save_prices(self, event_id: int) -> ResponseReturnValue:
@@ -109,6 +104,7 @@ class PricePages:
             "prices.html",
             reductions=await prices.reductions(event_id),
             reduction_limits=await prices.reduction_limits(event_id),
+            jobs=await self._office().jobs.progress(event_id, "correct invoices"),
             other_rates=len(await self._office().orders.invoices.with_other_rates(event_id)),
             reduction_chars_max=reductions.NAME_CHARS_MAX,
             performance=performance,

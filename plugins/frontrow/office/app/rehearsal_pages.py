@@ -7,7 +7,8 @@ from quart.typing import ResponseReturnValue
 
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import NUMBER, Takes
-from plugins.frontrow.office.rehearsals import Counts, balances_of
+from plugins.frontrow.office.bulk_jobs import steps_of
+from plugins.frontrow.office.rehearsals import Counts, balances_of, purchases_of
 
 _ROWS_SHOWN_MAX: Final = 200
 
@@ -29,6 +30,7 @@ class RehearsalPages:
             removable=await self._office().rehearsals.removable(),
             booked=await self._office().rehearsals.booked(),
             balances_of=balances_of,
+            jobs=await self._office().jobs.progress(None, "remove rehearsals", "correct test payments"),
             rows_shown_max=_ROWS_SHOWN_MAX,
             removed=request.args.get("removed"),
             corrected=request.args.get("corrected"),
@@ -36,13 +38,15 @@ class RehearsalPages:
 
     @Takes()
     async def remove_rehearsals(self) -> ResponseReturnValue:
-        removed = await self._office().rehearsals.remove(account().name)
-        return redirect(url_for("rehearsals", removed=removed), 303)
+        steps = steps_of(purchases_of(await self._office().rehearsals.removable()))
+        job = await self._office().jobs.start("remove rehearsals", None, account().name, steps)
+        return redirect(url_for("rehearsals", removed=None if job.is_running else job.succeeded), 303)
 
     @Takes()
     async def correct_test_payments(self) -> ResponseReturnValue:
-        corrected = await self._office().rehearsals.correct(account().name)
-        return redirect(url_for("rehearsals", corrected=corrected), 303)
+        steps = steps_of(purchases_of(await self._office().rehearsals.booked()))
+        job = await self._office().jobs.start("correct test payments", None, account().name, steps)
+        return redirect(url_for("rehearsals", corrected=None if job.is_running else job.succeeded), 303)
 
     async def _is_rehearsing(self) -> bool:
         return await self._office().orders.checkout.mode.is_rehearsing()

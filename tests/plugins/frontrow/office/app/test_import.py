@@ -6,6 +6,7 @@ from io import BytesIO
 from pathlib import Path
 from urllib.parse import urlencode
 
+import psycopg
 import pytest
 import trio
 import xlsxwriter
@@ -13,7 +14,7 @@ import xlsxwriter
 from plugins.frontrow.core.ticket_code import digest_of
 from plugins.frontrow.office.import_columns import Reading
 from plugins.frontrow.office.import_headings import OWN_HEADINGS
-from plugins.frontrow.office.imports import plan_import, run_import
+from plugins.frontrow.office.imports import plan_import, start_import
 from plugins.frontrow.office.money import journal
 from plugins.frontrow.office.ticket_table import read_table
 from plugins.frontrow.sale.table_file import UnreadableTable
@@ -132,22 +133,33 @@ async def test_preview_counts_used_tickets_and_keeps_every_first_name(organiser,
     assert "A 1 Thomas Thomas old-1 Main A 2 Lee Van Lee" in organiser.text
 
 
-async def test_a_long_import_answers_in_time_and_offers_the_rest(organiser, shop, monkeypatch):
-    monkeypatch.setattr("plugins.frontrow.office.imports._RUN_S", -1)
-    assert ["not complete" in await imported(organiser, shop.event_id) for _ in range(3)] == [True, True, False]
+async def test_a_long_import_shows_its_progress_and_ends_without_its_request(organiser, shop, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.office.imports._TICKETS_PER_STEP", 1)
+    with monkeypatch.context() as patch:
+        patch.setattr("plugins.frontrow.office.bulk_jobs.TURN_S", 0)
+        assert "0 of 4 are done" in await imported(organiser, shop.event_id)
+        assert "still running" in await imported(organiser, shop.event_id)
+        await sell(organiser, shop, 0)
+
+    async def has_ended():
+        return "finished" in await organiser.see(f"/performances/{shop.event_id}/import")
+
+    await eventually(has_ended)
+    assert "taken meanwhile: 2." in organiser.text
+    assert await shop.value("SELECT count(*) FROM frontrow.valid_tickets") == 3
+    assert await shop.value("SELECT count(*) FROM frontrow.bulk_steps") == 0
+
+
+async def test_a_step_whose_end_was_not_noted_books_nothing_twice(shop, front_row, monkeypatch):
+    plan = await plan_import(front_row.ctx.postgres, front_row.sale, shop.event_id, read_tickets(SOLD.encode())[0])
+    monkeypatch.setattr("plugins.frontrow.office.bulk_jobs.LEASE_S", 0)
+    with monkeypatch.context() as patch:
+        patch.setattr("plugins.frontrow.office.bulk_jobs._END_STEP", "SELECT 1 / 0, %(id)s")
+        with pytest.raises(psycopg.errors.DivisionByZero):
+            await start_import(front_row.office.jobs, plan, "Ada")
+    await eventually(lambda: shop.value("SELECT try_at IS NULL FROM frontrow.bulk_jobs"))
     assert await shop.value("SELECT count(*) FROM frontrow.valid_tickets") == 4
-
-
-async def test_reading_the_file_counts_towards_the_time_of_a_run(organiser, shop, monkeypatch):
-    spent = []
-
-    async def note_time(*arguments):
-        spent.append(arguments[-1])
-        return await run_import(*arguments[:-1], 41)
-
-    monkeypatch.setattr("plugins.frontrow.office.app.import_pages.run_import", note_time)
-    assert "Imported tickets: 2" in await imported(organiser, shop.event_id)
-    assert spent[0] > 0
+    assert await holds_all(shop)
 
 
 async def test_no_section_is_guessed(organiser, shop):
@@ -167,10 +179,9 @@ async def test_two_imports_and_a_sale_after_the_preview_take_no_place_twice(orga
     postgres, sale = front_row.ctx.postgres, front_row.sale
     plan = await plan_import(postgres, sale, shop.event_id, read_tickets(SOLD.encode())[0])
     await sell(organiser, shop, 0)
-    event = await sale.performances.find(shop.event_id)
     async with trio.open_nursery() as nursery:
         for _ in range(2):
-            nursery.start_soon(run_import, postgres, sale, event, plan, "Ada")
+            nursery.start_soon(start_import, front_row.office.jobs, plan, "Ada")
     assert await shop.value("SELECT count(*) FROM frontrow.valid_tickets") == 3
     assert await preview(organiser, shop.event_id, SOLD) == {3: "sold"}
     assert await holds_all(shop)

@@ -23,7 +23,7 @@ COLUMNS = {
 }
 # What has happened to one performance. A voucher's code is unique, so it is valid for one performance or a series.
 HISTORY = """admissions bookings buyer_counts demo_sales door_keepers imported_tickets new_places offline_admissions
-             operations orders outbox room_tickets vouchers"""
+             bulk_jobs operations orders outbox room_tickets vouchers"""
 SCHEMA = """
 SELECT table_name::text, array_agg(column_name::text) FROM information_schema.columns
   JOIN information_schema.tables USING (table_schema, table_name)
