@@ -2,7 +2,7 @@
 
 from pathlib import Path
 from tempfile import SpooledTemporaryFile
-from typing import Any, Final, Self
+from typing import IO, Any, Final, Self
 
 import orjson
 import trio
@@ -21,7 +21,8 @@ class JsonFile:
     """
 
     def __init__(self, folder: Path) -> None:
-        self._file = trio.wrap_file(SpooledTemporaryFile(_PIECE_BYTES, dir=folder))  # noqa: SIM115
+        file: IO[bytes] = SpooledTemporaryFile(_PIECE_BYTES, dir=str(folder))  # noqa: SIM115
+        self._file = trio.wrap_file(file)
         self._size_bytes = 0
 
     async def __aenter__(self) -> Self:

@@ -6,6 +6,7 @@ once and written in normal form. It then runs in a flight if it is cacheable, or
 
 import time
 from collections.abc import Awaitable, Collection, Mapping
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -52,11 +53,13 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, may_have_media, media_parts
 from plugins.gateway.core.key_refusals import KeyRefusedError, UnknownSecretError
 from plugins.gateway.core.labels import customer_in, customer_in_unparsed, labels_in_headers, with_customer
+from plugins.gateway.core.media_tokens import has_picture_reader
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of, customer_asked_by
+from plugins.gateway.large_work import LARGE_BYTES, computed, is_large
 from plugins.gateway.litellm.requests import with_own_fallbacks, with_own_labels, without_own_members
 from plugins.gateway.media_types import media_type_of
 from plugins.gateway.providers.targets import Member, Route, Targets
@@ -78,6 +81,7 @@ MEMO_MAX: Final = 20_000
 VISITOR_STORED_BYTES_MAX: Final = 64 * 1024
 """Anybody may use the simulated models of a gateway without keys, and their responses are kept in memory."""
 SHADOWS_MAX: Final = 64
+PACKED_BYTES_LARGE: Final = 8192
 
 
 class _Remembered(NamedTuple):
@@ -87,6 +91,17 @@ class _Remembered(NamedTuple):
     cache_key: bytes
     rights: object
     customer: str
+
+
+@dataclass(slots=True)
+class _Read:
+    """What a request's conversation says. `names_objects`: it uses the operator's objects at a provider."""
+
+    parsed: ParsedRequest
+    media: Media
+    sticky: float
+    names_objects: bool
+    touches_state: bool
 
 
 class Api:
@@ -240,15 +255,16 @@ class Api:
         """Admit, parse and deliver a request. A cache hit whose bytes were seen before skips the parsing."""
         key = await self._admit(exchange)
         if self._settings.litellm_requests and not exchange.is_form:
-            body = parse_json(exchange.raw)[0]
+            is_aside = is_large(exchange.raw)
+            body = (await computed(is_aside, parse_json, exchange.raw))[0]
             exchange.labels = with_own_labels(exchange.labels, body)
-            exchange.raw = without_own_members(exchange.endpoint, body, exchange.headers)
+            exchange.raw = await computed(is_aside, without_own_members, exchange.endpoint, body, exchange.headers)
         if exchange.guards:
             is_visitor = self._is_visitor(key, exchange)
             await filter_request(exchange, self._shared, self._settings.body_bytes_max, is_visitor=is_visitor)
         controls = controls_of(exchange.headers)
         is_seen = len(exchange.raw) in self._memo_sizes and not controls.no_store
-        digest = _digest(exchange, controls) if is_seen else b""
+        digest = await computed(len(exchange.raw) > LARGE_BYTES, _digest, exchange, controls) if is_seen else b""
         remembered = self._memo.get(digest) if is_seen and not controls.no_cache else None
         if remembered is not None and remembered.rights == _rights_of(key):
             parsed = remembered.parsed
@@ -290,7 +306,11 @@ class Api:
         if filters is not None and (filters.required or filters.calls.extensions.names):
             exchange.guards = filters.of(key)
         bytes_max = self._settings.body_bytes_max
-        exchange.raw = decoded(await read_body(exchange.receive, bytes_max), headers, bytes_max)
+        raw = await read_body(exchange.receive, bytes_max)
+        if b"content-encoding" in headers:
+            exchange.raw = await computed(len(raw) > PACKED_BYTES_LARGE, decoded, raw, headers, bytes_max)
+        else:
+            exchange.raw = decoded(raw, headers, bytes_max)
         if key.has_limits:
             # A client that leaves meanwhile is noticed by the engine, or when the answer's turn comes.
             await self._charge(exchange, key)
@@ -313,11 +333,8 @@ class Api:
         """Parse the body, check that the key may use what it names, and build the call."""
         headers = exchange.headers
         rights = _rights_of(key)
-        if exchange.is_form:
-            named_route = headers.get(b"x-quartet-route", b"").decode("latin-1")
-            body, raw = read_form(exchange.raw, headers[b"content-type"], named_route)
-        else:
-            body, raw = parse_json(exchange.raw)
+        is_aside = is_large(exchange.raw)
+        body, raw, names_file = await computed(is_aside, _body_of, exchange)
         if customer := customer_in(body):
             exchange.labels = with_customer(exchange.labels, customer)
         exchange.model = self.search.meant(key.tenant, requested_model(exchange.endpoint, body, headers))
@@ -331,49 +348,58 @@ class Api:
             check = partial(self._admission.check, key, scope=exchange.scope, headers=headers)
             route = with_own_fallbacks(route, body, lambda other: check(other, self._targets.resolve(other)))
             self._targets.require_prices(route)
-            raw = normal_form(body)
+            raw = await computed(is_aside, normal_form, body)
         self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)
-        names_file = "file_ids" in body if exchange.is_form else may_name_file(raw)
-        if (
-            names_file
-            and not self._is_visitor(key, exchange)
-            and await inline_files(body, key.tenant, self._read_file, self._settings.body_bytes_max)
-        ):
-            raw = normal_form(body)
+        if names_file and not self._is_visitor(key, exchange):
+            bytes_max = self._settings.body_bytes_max
+            if await inline_files(body, key.tenant, self._read_file, bytes_max, is_large=is_aside):
+                raw = await computed(True, normal_form, body)
+                is_aside = is_large(raw)
+        read = await computed(is_aside, self._read, exchange, key, route, body, raw, controls)
+        parsed = read.parsed
+        uses_state = names_file or read.touches_state
+        # The meaning of these requests depends on more than their bytes and their key's rights.
+        is_personal = uses_state or read.names_objects or route.strategy == "canary" or route.is_of_client
+        if parsed.key is not None and not is_personal and TENANT not in exchange.scope:
+            digest = digest or await computed(is_aside, _digest, exchange, controls)
+            self._remember(digest, len(exchange.raw), _Remembered(parsed, parsed.key, rights, customer))
+        exchange.set_request(parsed)
+        call = self._call(exchange, key, body, raw, parsed, read.media)
+        call.sticky = read.sticky
+        call.is_large = is_aside
+        is_slow = is_aside or (bool(read.media) and not has_picture_reader())
+        call.prompt_tokens = await computed(is_slow, estimate_prompt, body, raw, read.media)
+        if uses_state:
+            self._check_storage(key, exchange, body)
+            is_visitor = self._is_visitor(key, exchange)
+            await self._responses.prepare(call, is_granted=key.may_name, is_visitor=is_visitor, names_file=names_file)
+        return call, parsed
+
+    def _read(
+        self, exchange: Exchange, key: Key, route: Route, body: dict[str, Any], raw: bytes, controls: Controls
+    ) -> _Read:
+        """The steps of `_parse` that read the whole conversation."""
         media = media_parts(body) if exchange.is_form or may_have_media(raw) else ()
         objects = None if key.is_open or route.is_simulated else operators_objects_in(body, media)
         if objects:
             require_grants(objects, key.may_name)
         cache = None if controls.no_store else self._settings.cache
-        is_canary = route.strategy == "canary"
-        sticky = place_of_caller(exchange, body) if is_canary else 0.0
+        sticky = place_of_caller(exchange, body) if route.strategy == "canary" else 0.0
         parsed = parse_request(
             exchange.endpoint,
             key.tenant,
             exchange.model,
             route,
             body,
-            headers,
+            exchange.headers,
             cache,
             wants_repeats=controls.wants_repeats,
             sticky=sticky,
             media=media,
         )
-        uses_state = names_file or touches_state(exchange.endpoint, body)
-        # The meaning of these requests depends on more than their bytes and their key's rights.
-        if parsed.key is not None and not (uses_state or objects or is_canary or route.is_of_client):
-            remembered = _Remembered(parsed, parsed.key, rights, customer)
-            self._remember(digest or _digest(exchange, controls), len(exchange.raw), remembered)
-        exchange.set_request(parsed)
-        call = self._call(exchange, key, body, raw, parsed, media)
-        call.sticky = sticky
-        if uses_state:
-            self._check_storage(key, exchange, body)
-            is_visitor = self._is_visitor(key, exchange)
-            await self._responses.prepare(call, is_granted=key.may_name, is_visitor=is_visitor, names_file=names_file)
-        return call, parsed
+        return _Read(parsed, media, sticky, bool(objects), touches_state(exchange.endpoint, body))
 
     async def _deliver(
         self, exchange: Exchange, key: Key, call: Call, parsed: ParsedRequest, controls: Controls
@@ -447,9 +473,8 @@ class Api:
             if error.status == 400 and error.code is None:
                 raise
             endpoint = COUNTED[exchange.endpoint]
-            body = count_document(
-                endpoint, estimated(endpoint, call.body if call.state is None else call.state.whole(call.body))
-            )
+            whole = call.body if call.state is None else await computed(call.is_large, call.state.whole, call.body)
+            body = count_document(endpoint, await computed(call.is_large, estimated, endpoint, whole))
             exchange.status = 200
             await send_whole(exchange.send, body, ((b"x-quartet-estimated", b"true"),))
 
@@ -471,7 +496,7 @@ class Api:
             if await self._answered_exactly(exchange, key, call, parsed, controls):
                 return
             if self._semantic is not None:
-                question = question_of(call.endpoint, call.tenant, meaning, call.body)
+                question = await computed(call.is_large, question_of, call.endpoint, call.tenant, meaning, call.body)
                 probe = None if question is None else await self._semantic.probe(question)
                 if probe is not None and await self._answered_alike(self._semantic, probe, exchange, parsed, controls):
                     return
@@ -537,7 +562,6 @@ class Api:
         call.group = route.name if route.name in self._targets.groups else ""
         call.labels = exchange.labels
         call.forwarded = forwarded_of(headers)
-        call.prompt_tokens = estimate_prompt(body, raw, media)
         call.media = media
         call.issuers = None if route.is_simulated else self._responses.store.issuers
         call.targets = self._targets
@@ -564,6 +588,16 @@ class Api:
             await send_shadow(self._pipeline, call, route, self._request_log.append_of_shadow)
         finally:
             self._shadows -= 1
+
+
+def _body_of(exchange: Exchange) -> tuple[dict[str, Any], bytes, bool]:
+    """The body, its normal form or the rest of its form, and whether it may name a file."""
+    if exchange.is_form:
+        named_route = exchange.headers.get(b"x-quartet-route", b"").decode("latin-1")
+        body, raw = read_form(exchange.raw, exchange.headers[b"content-type"], named_route)
+        return body, raw, "file_ids" in body
+    body, raw = parse_json(exchange.raw)
+    return body, raw, may_name_file(raw)
 
 
 def _failures(exchange: Exchange, *, may_quote: bool) -> tuple[FailedAttempt, ...]:

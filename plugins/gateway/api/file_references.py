@@ -2,11 +2,12 @@
 
 import mimetypes
 from base64 import b64encode
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.text_files import text_of_file
+from plugins.gateway.large_work import LARGE_BYTES, computed
 from plugins.gateway.responses.store import is_id
 
 ReadFile = Callable[[str, str], Awaitable[tuple[str, bytes] | None]]
@@ -16,14 +17,16 @@ REFERENCES_MAX: Final = 1000
 _MEDIA_TYPES: Final = mimetypes.types_map | {".webp": "image/webp", ".md": "text/markdown"}
 
 
-async def inline_files(body: dict[str, Any], tenant: str, read_file: ReadFile, bytes_max: int) -> bool:
+async def inline_files(
+    body: dict[str, Any], tenant: str, read_file: ReadFile, bytes_max: int, *, is_large: bool = False
+) -> bool:
     """Put the tenant's files into `body`, and return whether it changed. Other ids stay: a provider may know them.
 
     Raises:
         ApiError: 413, the files have more than `bytes_max` bytes together, or there are too many. 400, a text
             file cannot be decoded.
     """
-    references = list(_references(body))
+    references = await computed(is_large, _references, body)
     if len(references) > REFERENCES_MAX:
         raise ApiError(413, "request_too_large", f"A request may refer to at most {REFERENCES_MAX} files.")
     size, is_changed = 0, False
@@ -36,7 +39,7 @@ async def inline_files(body: dict[str, Any], tenant: str, read_file: ReadFile, b
         if size > bytes_max:
             raise files_too_large(bytes_max)
         del holder["file_id"]
-        holder.update(_inlined(kind, filename, content))
+        holder.update(await computed(len(content) > LARGE_BYTES, _inlined, kind, filename, content))
         is_changed = True
     return is_changed
 
@@ -45,8 +48,9 @@ def files_too_large(bytes_max: int) -> ApiError:
     return ApiError(413, "request_too_large", f"The files of a request may have at most {bytes_max} bytes.")
 
 
-def _references(body: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
+def _references(body: dict[str, Any]) -> list[tuple[str, dict[str, Any]]]:
     """The type of each content part that refers to a file, and the object that holds its `file_id`."""
+    found = []
     lists = [body.get("messages"), body.get("input")]
     while lists:
         parts = lists.pop()
@@ -57,7 +61,8 @@ def _references(body: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
             holder = part.get("file") or part.get("source") or part
             is_media = part.get("type") in ("file", "input_file", "input_image", "image", "document")
             if is_media and isinstance(holder, dict) and is_id(holder.get("file_id")):
-                yield part["type"], holder
+                found.append((part["type"], holder))
+    return found
 
 
 def _inlined(kind: str, filename: str, content: bytes) -> dict[str, str]:

@@ -9,6 +9,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+import trio
+
 from host.api import Message
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.file_references import inline_files
@@ -20,14 +22,15 @@ from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import api_of
 from plugins.gateway.core.response_items import input_items
 from plugins.gateway.core.sse import EventDecoder
-from plugins.gateway.extension import ModelRequest
+from plugins.gateway.extension import ModelRequest, Text
 from plugins.gateway.filters.answers import AnswerFilter
 from plugins.gateway.filters.chain import Guard, expect_none
 from plugins.gateway.filters.texts import Found
 from plugins.gateway.filters.unseen import READABLE, WITHOUT_TEXT, unseen_in
+from plugins.gateway.large_work import computed, is_large
 from plugins.gateway.media_types import is_event_stream
 from plugins.gateway.responses.guard import not_found
-from plugins.gateway.responses.state import recall
+from plugins.gateway.responses.state import ResponseState, recall
 from plugins.gateway.upstream.attempt import ANSWER_BYTES_MAX
 
 _COMMENTS: Final = re.compile(rb"(?::[^\r\n]*\n)*\n?")
@@ -42,14 +45,21 @@ async def filter_request(exchange: Exchange, shared: SharedState, bytes_max: int
             guard.check_unseen("endpoint" if endpoint in READABLE else "media_endpoints")
         exchange.guards = ()
         return
-    body = parse_json(exchange.raw)[0]
+    is_aside = is_large(exchange.raw)
+    body = (await computed(is_aside, parse_json, exchange.raw))[0]
     body["model"] = exchange.model = requested_model(endpoint, body, exchange.headers)
     exchange.headers.pop(b"x-quartet-route", None)
-    await inline_files(body, tenant, shared.read_file, bytes_max)
-    history = await _history_of(body, tenant, shared, exchange.guards) if api_of(endpoint) == "responses" else []
+    is_aside |= await inline_files(body, tenant, shared.read_file, bytes_max, is_large=is_aside)
+    history: list[Any] = []
+    if api_of(endpoint) == "responses":
+        state = await recall(shared.responses.store, tenant, body, is_large=is_aside)
+        is_aside |= state.is_large
+        history = await _history_of(body, state, exchange.guards, is_aside=is_aside)
     for guard in exchange.guards:
+        earlier = await computed(is_aside, Found, history, "user")
+        own = await computed(is_aside, Found, body, "user")
+        texts = await computed(is_aside, _texts_in, earlier, own)
         await guard.wait()
-        earlier, own = Found(history, "user"), Found(body, "user")
         reads_answers = endpoint not in WITHOUT_TEXT and guard.reads_answers()
         if earlier.has_media or own.has_media:
             guard.check_unseen("media")
@@ -57,22 +67,35 @@ async def filter_request(exchange: Exchange, shared: SharedState, bytes_max: int
             guard.check_unseen("tokens")
         for kind in unseen_in(endpoint, body, reads_answers=reads_answers):
             guard.check_unseen(kind)
-        texts = tuple(text for place in (*earlier.places, *own.places) for text in place.texts)
         request, stream = replace(_request_of(exchange), texts=texts, body=body), body.get("stream")
         with guard.use() as found:
             expect_none(await found.request(request))  # type: ignore[func-returns-value]
             if body.get("stream") != stream:
                 raise ValueError("a filter must not change `stream`")
-            own.save()
-            if earlier.save():
-                # The stored turns, here and at the provider, lack these changes.
-                body["input"], history = [*history, *input_items(body.get("input"))], []
-                body.pop("previous_response_id", None)
-            # A copy, so that the filter cannot change what the gateway has checked.
-            body, exchange.raw = parse_json(normal_form(body))
+            # The filter's time limit is not for the gateway's own work.
+            with trio.CancelScope(shield=True):
+                history = await computed(is_aside, _save, body, history, earlier, own)
+                # A copy, so that the filter cannot change what the gateway has checked.
+                written = await computed(is_aside, normal_form, body)
+                body, exchange.raw = await computed(is_aside, parse_json, written)
         if reads_answers:
             exchange.send = _FilteredSend(exchange, AnswerFilter(guard, request))
     exchange.guards = ()
+
+
+def _texts_in(earlier: Found, own: Found) -> tuple[Text, ...]:
+    return tuple(text for place in (*earlier.places, *own.places) for text in place.texts)
+
+
+def _save(body: dict[str, Any], history: list[Any], earlier: Found, own: Found) -> list[Any]:
+    """Write a filter's changes into the body. Returns the turns that are still only stored."""
+    own.save()
+    if not earlier.save():
+        return history
+    # The stored turns, here and at the provider, lack these changes.
+    body["input"] = [*history, *input_items(body.get("input"))]
+    body.pop("previous_response_id", None)
+    return []
 
 
 def filter_stored(exchange: Exchange, guards: Sequence[Guard]) -> None:
@@ -87,9 +110,10 @@ def _request_of(exchange: Exchange) -> ModelRequest:
     return ModelRequest(id=exchange.request_id, endpoint=exchange.endpoint or "responses", key=key, team=exchange.team)
 
 
-async def _history_of(body: dict[str, Any], tenant: str, shared: SharedState, guards: Sequence[Guard]) -> list[Any]:
+async def _history_of(
+    body: dict[str, Any], state: ResponseState, guards: Sequence[Guard], *, is_aside: bool
+) -> list[Any]:
     """The stored turns that a request continues. Its references are spelled out in `body`."""
-    state = await recall(shared.responses.store, tenant, body)
     for guard in guards if state.is_partial else ():
         if state.previous and not state.earlier and not guard.allows("provider_state"):
             # Clients know this error, and answer it with their whole conversation.
@@ -97,7 +121,7 @@ async def _history_of(body: dict[str, Any], tenant: str, shared: SharedState, gu
         guard.check_unseen("provider_state")
     if state.named:
         body["input"] = state.items
-    return replace(state, named=()).history()
+    return await computed(is_aside, replace(state, named=()).history)
 
 
 class _FilteredSend:

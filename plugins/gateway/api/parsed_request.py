@@ -20,6 +20,7 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.list_headers import items_of
 from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.windows import has_match
 from plugins.gateway.providers.targets import Route
 from plugins.gateway.upstream.attempt import RELAYED
 
@@ -128,7 +129,7 @@ def parse_json(raw: bytes) -> tuple[dict[str, Any], bytes]:
         if normal == raw:
             # Most SDKs write this form themselves. No second copy stays in memory while the provider works.
             return body, raw
-        if _LARGE_FLOAT.search(normal):
+        if has_match(normal, _LARGE_FLOAT):
             body = from_json(raw)
             normal = normal_form(body)
     except ValueError:

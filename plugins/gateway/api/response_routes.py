@@ -17,8 +17,9 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt, media_parts
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import MADE, api_of
+from plugins.gateway.large_work import computed
 from plugins.gateway.responses.guard import admit
-from plugins.gateway.responses.state import recall
+from plugins.gateway.responses.state import ResponseState, recall
 from plugins.gateway.responses.store import ResponseStore, StoredResponse
 from plugins.gateway.upstream.calls import Call
 from plugins.gateway.workers import Workers
@@ -27,6 +28,14 @@ PATH: Final = "/v1/responses/"
 PAGE_MAX: Final = 100
 VISITORS: Final = "visitors:"
 """Stores the responses of visitors apart from the administrator's, whose ids may be short enough to guess."""
+
+
+def _add_history(call: Call, state: ResponseState) -> None:
+    call.is_large |= state.is_large
+    call.stored_items = state.history()
+    history = {"input": call.stored_items}
+    call.stored_media = media_parts(history)
+    call.prompt_tokens += estimate_prompt(history, normal_form(history), call.stored_media)
 
 
 class Responses:
@@ -51,14 +60,11 @@ class Responses:
         """
         tenant = VISITORS if is_visitor else call.tenant
         if api_of(call.endpoint) == "responses":
-            call.state = await recall(self.store, tenant, call.body)
+            call.state = await recall(self.store, tenant, call.body, is_large=call.is_large)
             if call.state.earlier:
                 self._check_answered(call.state.earlier[-1])
             if call.state.size:
-                call.stored_items = call.state.history()
-                history = {"input": call.stored_items}
-                call.stored_media = media_parts(history)
-                call.prompt_tokens += estimate_prompt(history, to_json(history), call.stored_media)
+                await computed(call.state.is_large, _add_history, call, call.state)
         if call.route.is_simulated:
             # The simulated providers store nothing.
             return
@@ -75,6 +81,7 @@ class Responses:
             passes_unknown=not tenant or self.store.settings.unknown_ids == "pass",
             is_granted=is_granted,
             names_file=names_file,
+            is_large=call.is_large,
         )
         # The answers of other APIs create no state, and need not be JSON.
         may_store_edit = is_edit_in_json and call.body.get("store") is not False

@@ -14,6 +14,7 @@ _HOLDERS: Final = frozenset(
 _PAYLOADS: Final = ("tool_calls", "function_call", "audio", "images")
 _OF_NUMBERS: Final = ("data", "results")
 """Embeddings, moderations and rankings, in which a zero says something."""
+_WITHOUT_VECTOR_BYTES_MAX: Final = 4096
 _ITEMS: Final = ("_call", "tool_use", "_request", "compaction")
 """The ends of the types of blocks and items that ask the client to act."""
 
@@ -21,6 +22,8 @@ _ITEMS: Final = ("_call", "tool_use", "_request", "compaction")
 def is_empty(entry: Entry) -> bool:
     """Whether the answer has nothing but white space and reasoning. A stream is read up to its first word."""
     if entry.body is not None:
+        if entry.endpoint == "embeddings" and len(entry.body) > _WITHOUT_VECTOR_BYTES_MAX:
+            return False
         return not _says_something(from_json(entry.body))
     lines = (line for frame in entry.frames or () for line in frame.split(b"\n") if line.startswith(b"data: {"))
     return not any(_says_something(from_json(line.removeprefix(b"data: "))) for line in lines)

@@ -29,7 +29,9 @@ def cache_key(
     except TypeError:
         # orjson refuses integers beyond 64 bits.
         written = json.dumps(parts, sort_keys=True).encode()
-    return hashlib.sha256(VERSION + written).digest()
+    state = hashlib.sha256(VERSION)
+    state.update(written)
+    return state.digest()
 
 
 def narrowed_key(key: bytes, route: str) -> bytes:

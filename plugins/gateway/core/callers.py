@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.needs import needs_of
 
 TENANTS_MIN: Final = 3
@@ -45,11 +46,14 @@ class Report:
     is_impatient: bool = False
 
 
-def caller_of(tenant: str, endpoint: str, body: Mapping[str, Any], raw: bytes, prompt_tokens: int) -> Caller:
+def caller_of(
+    tenant: str, endpoint: str, body: Mapping[str, Any], raw: bytes, prompt_tokens: int, media: Media | None = None
+) -> Caller:
     """Describe a request. This reads all of it, so call it only when a target is in trouble."""
     output_tokens = output_limit_of(body)
     sizes = [tokens.bit_length() // 3 for tokens in (prompt_tokens, output_tokens)]
-    traits = (tenant, body.get("user"), endpoint, sorted(body.keys() - _FORM_ONLY), sorted(needs_of(body)), sizes)
+    needs = sorted(needs_of(body, media))
+    traits = (tenant, body.get("user"), endpoint, sorted(body.keys() - _FORM_ONLY), needs, sizes)
     request = zlib.crc32(raw or ascii(body).encode())
     return Caller(tenant, zlib.crc32(ascii(traits).encode()), request, prompt_tokens + output_tokens)
 

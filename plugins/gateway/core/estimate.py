@@ -8,6 +8,7 @@ from plugins.gateway.core import media_tokens
 from plugins.gateway.core.prompt_blocks import Weight, cache_markers, encoded_tokens_max, weigh_prompt
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import estimate_tokens, nested
+from plugins.gateway.core.windows import WINDOW_BYTES, contains
 
 NESTING_MAX: Final = 1024
 """As deep as JSON is parsed. Media can stand in a tool's result, and in a document inside that or inside another."""
@@ -120,7 +121,7 @@ def answer_count(body: Mapping[str, Any], raw: bytes = b"") -> int:
 
 def may_have_media(raw: bytes) -> bool:
     """Whether a request in normal form may have `media_parts`. Each has a type, which a plain text lacks."""
-    return b'"type"' in raw
+    return b'"type"' in raw if len(raw) <= WINDOW_BYTES else contains(raw, b'"type"')
 
 
 def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:

@@ -21,6 +21,7 @@ from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
 from plugins.gateway.core.translation.unwritten import in_words_of_client
 from plugins.gateway.core.usage import nested
+from plugins.gateway.core.windows import has_match, windows
 
 _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*(\d{1,20})')
 LONG_BYTES: Final = 2048
@@ -100,9 +101,11 @@ def for_client(left_out: list[str], names: Mapping[str, str] | None) -> Iterable
 def _may_need_change(content: bytes, accepted: Accepted) -> bool:
     """Decide without parsing, because most requests need nothing."""
     most = accepted.output_max
-    if most is not None and any(int(tokens) > most for tokens in _OUTPUT_LIMIT.findall(content)):
-        return True
-    return bool(accepted.names) and accepted.any_name.search(content) is not None
+    if most is not None:
+        for window in windows(content):
+            if any(int(tokens) > most for tokens in _OUTPUT_LIMIT.findall(window)):
+                return True
+    return bool(accepted.names) and has_match(content, accepted.any_name)
 
 
 def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> None:

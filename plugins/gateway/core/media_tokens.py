@@ -6,6 +6,7 @@ The figures are round ones between those of OpenAI, Anthropic and Google.
 import base64
 import binascii
 import re
+import sys
 import zlib
 from contextlib import suppress
 from io import BytesIO
@@ -69,6 +70,11 @@ def sound_tokens(head: bytes, size: int) -> int:
     start = head.find(b"WAVEfmt ")
     stated = int.from_bytes(head[start + 20 : start + 24], "little") if start >= 0 else 0
     return size * AUDIO_TOKENS_PER_S // (stated or AUDIO_BYTES_PER_S) + 1
+
+
+def has_picture_reader() -> bool:
+    """False until the first picture has been counted, which takes a tenth of a second."""
+    return "PIL.Image" in sys.modules
 
 
 def _decoded(encoded: str) -> bytes:

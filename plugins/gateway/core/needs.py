@@ -1,6 +1,6 @@
 """Detects the capabilities a request needs beyond text, so that targets without them can be skipped."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final, Literal
 
 from plugins.gateway.core.translation.namespaces import items_with_tools
@@ -20,8 +20,11 @@ _OF_PARTS: Final[Mapping[str, Need]] = {
 """By the type of a part of a message: Chat Completions', Responses' and Anthropic's names."""
 
 
-def needs_of(body: Mapping[str, Any]) -> frozenset[Need]:
-    """The capabilities that a request body needs, for any endpoint. An unrecognised shape needs none."""
+def needs_of(body: Mapping[str, Any], media: Iterable[Mapping[str, Any]] | None = None) -> frozenset[Need]:
+    """The capabilities that a request body needs, for any endpoint. An unrecognised shape needs none.
+
+    With the body's `media_parts`, its messages are not read again.
+    """
     needs: set[Need] = set()
     if body.get("tools") or body.get("functions") or items_with_tools(body):
         needs.add("tools")
@@ -29,7 +32,7 @@ def needs_of(body: Mapping[str, Any]) -> frozenset[Need]:
     forms += [nested(body.get(holder), "format") for holder in ("text", "output_config")]
     if any(nested(form, "type") == "json_schema" for form in forms):
         needs.add("structured_output")
-    for part in _parts(body):
+    for part in _parts(body) if media is None else media:
         need = _OF_PARTS.get(str(part.get("type")))
         if need is not None:
             needs.add(need)

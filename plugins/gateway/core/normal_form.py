@@ -11,7 +11,7 @@ import orjson
 from pydantic_core import to_json
 
 
-def normal_form(body: Mapping[str, Any]) -> bytes:
+def normal_form(body: Mapping[str, Any] | list[Any]) -> bytes:
     """The body as JSON. Raises `ValueError` if it is nested too deeply."""
     try:
         return orjson.dumps(body)

@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from plugins.gateway.core.text_tokens import json_tokens_max, text_tokens_max
+from plugins.gateway.core.windows import contains
 
 BLOCK_BYTES_MIN: Final = 2048
 BLOCKS_KEPT_MAX: Final = 20_000
@@ -43,8 +44,8 @@ def encoded_tokens_max(encoded: bytes) -> int:
 
 def cache_markers(raw: bytes) -> int:
     """What JSON of normal form asks of a prompt cache. Quotes inside a text are escaped, so only members match."""
-    asks = raw.rfind(b'"cache_control":') >= 0 or raw.rfind(b'"prompt_cache_') >= 0
-    return (ASKS_TO_CACHE if asks else 0) | (NAMES_AN_HOUR if raw.rfind(b'"ttl":"1h"') >= 0 else 0)
+    asks = contains(raw, b'"cache_control":') or contains(raw, b'"prompt_cache_')
+    return (ASKS_TO_CACHE if asks else 0) | (NAMES_AN_HOUR if contains(raw, b'"ttl":"1h"') else 0)
 
 
 def _weigh_json(block: bytes) -> Weight:

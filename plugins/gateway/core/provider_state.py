@@ -8,6 +8,8 @@ from functools import cache
 from itertools import filterfalse
 from typing import Any, Final
 
+from plugins.gateway.core.windows import contains
+
 Places = Mapping[str, tuple[str, ...]]
 """Places by API."""
 
@@ -97,8 +99,7 @@ def touches_state(endpoint: str, body: Mapping[str, Any]) -> bool:
 
 def may_name_file(written: bytes) -> bool:
     """Whether a request in normal form may have a `file_id` or `file_ids`."""
-    # CPython searches a long text three times as fast backwards.
-    return written.rfind(b'"file_id') >= 0
+    return contains(written, b'"file_id')
 
 
 def files_in(body: Mapping[str, Any], *, only_read: bool = False) -> dict[str, str]:

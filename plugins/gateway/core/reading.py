@@ -15,6 +15,7 @@ from pydantic_core import from_json
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage, reported_by_openai, reported_in
+from plugins.gateway.core.vectors import LONG_BYTES, parse_with_vectors
 
 WITH_USAGE: Final = b',"stream_options":{"include_usage":true}}'
 """The end of a Chat Completions request that asks for the usage of its stream."""
@@ -227,7 +228,7 @@ def _shape_fault(error: Exception) -> str:
 def parse_object(data: bytes) -> dict[str, Any]:
     """A JSON object. Raises `Malformed` for anything else."""
     try:
-        document = from_json(data)
+        document = from_json(data) if len(data) < LONG_BYTES else parse_with_vectors(data)
     except ValueError as error:
         raise Malformed(f"not JSON: {str(error)[:100]}") from None
     if not isinstance(document, dict):

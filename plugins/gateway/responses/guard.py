@@ -1,7 +1,7 @@
 """Keeps a request from reaching state that a provider stores for another key, or for the operator."""
 
 from collections.abc import Callable, Collection, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from plugins.gateway.core.errors import UPGRADE_STEPS, ApiError
 from plugins.gateway.core.provider_state import (
@@ -15,11 +15,33 @@ from plugins.gateway.core.provider_state import (
     ids_at,
 )
 from plugins.gateway.core.response_items import input_items, references_in
+from plugins.gateway.large_work import computed
 from plugins.gateway.responses.owners import NOBODY, Owner, Owners
 from plugins.gateway.responses.store import is_id
 
 CLAIMS_MAX: Final = 16
 """Conversations and containers in one request. Each leaves a record."""
+
+
+class _Ids(NamedTuple):
+    """The ids in a request, each with the member that has it, and the input items that have an id."""
+
+    continued: dict[str, str]
+    claimed: dict[str, str]
+    mentioned: dict[str, str]
+    files: dict[str, str]
+    items: list[dict[str, Any]]
+
+
+def _ids_in(endpoint: str, body: dict[str, Any], names_file: bool) -> _Ids:
+    items = input_items(body.get("input")) if api_of(endpoint) == "responses" else []
+    return _Ids(
+        ids_at(CONTINUED, endpoint, body) | dict.fromkeys(references_in(items), "input"),
+        ids_at(CLAIMED, endpoint, body),
+        ids_at(MENTIONED, endpoint, body) | ids_at(HINTS, endpoint, body),
+        files_in(body) if names_file else {},
+        [item for item in items if is_id(item.get("id"))],
+    )
 
 
 async def admit(
@@ -32,6 +54,7 @@ async def admit(
     passes_unknown: bool,
     is_granted: Callable[[str], bool] = lambda _: False,
     names_file: bool = True,
+    is_large: bool = False,
 ) -> tuple[Owner, bool]:
     """Check the ids in a request. `stored` are those that the gateway stores for the tenant.
 
@@ -45,9 +68,7 @@ async def admit(
     Raises:
         ApiError: 400, an id is another key's, or the operator's and not granted. 503, the owners cannot be looked up.
     """
-    items = input_items(body.get("input")) if api_of(endpoint) == "responses" else []
-    continued = ids_at(CONTINUED, endpoint, body) | dict.fromkeys(references_in(items), "input")
-    claimed = ids_at(CLAIMED, endpoint, body)
+    continued, claimed, mentioned, files, identified = await computed(is_large, _ids_in, endpoint, body, names_file)
     if len(claimed) > CLAIMS_MAX:
         raise ApiError(400, "invalid_value", f"A request may use at most {CLAIMS_MAX} containers.", param="tools")
     for each, member in claimed.items():
@@ -55,9 +76,8 @@ async def admit(
             raise not_found(each, member)
     await owners.claim(tenant, [*filter(is_granted, claimed)])
     needed = {each: member for each, member in continued.items() if each not in stored}
-    files = files_in(body) if names_file else {}
-    named = files | ids_at(MENTIONED, endpoint, body) | ids_at(HINTS, endpoint, body) | claimed | needed
-    with_id = [item for item in items if is_id(item.get("id")) and item["id"] not in stored]
+    named = files | mentioned | claimed | needed
+    with_id = [item for item in identified if item["id"] not in stored]
     try:
         found = await owners.of({*named, *(item["id"] for item in with_id)})
     except ApiError:

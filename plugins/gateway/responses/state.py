@@ -6,17 +6,21 @@ conversation.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.compaction import has_trigger, is_summary, readable
 from plugins.gateway.core.dialects.openai import ResponsesCodec
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.response_items import input_items, references_in, repeated, resolved
 from plugins.gateway.core.response_items import response_in as response_in
+from plugins.gateway.large_work import computed
 from plugins.gateway.responses.guard import not_found
 from plugins.gateway.responses.store import ResponseStore, StoredResponse, is_id
+
+_LARGE_HISTORY_BYTES: Final = 256 * 1024
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +46,11 @@ class ResponseState:
     def size(self) -> int:
         """Bytes that the conversation so far adds to the request."""
         return sum(response.size for response in (*self.earlier, *self.named))
+
+    @property
+    def is_large(self) -> bool:
+        """Whether the conversation so far is too large to read on the event loop."""
+        return self.size > _LARGE_HISTORY_BYTES
 
     @property
     def is_partial(self) -> bool:
@@ -93,7 +102,7 @@ class ResponseState:
         if not is_id(response_id):
             return None
         items = [item["id"] for item in document.get("output") or () if is_id(item.get("id"))]
-        given, made = to_json(self.items), to_json(document | {"background": self.is_background})
+        given, made = normal_form(self.items), to_json(document | {"background": self.is_background})
         return StoredResponse(response_id, self.tenant, self.previous, provider, items, given, made)
 
     async def keep_again(self, answer: bytes, body: Mapping[str, Any]) -> None:
@@ -119,12 +128,14 @@ class ResponseState:
         return items
 
 
-async def recall(store: ResponseStore, tenant: str, body: Mapping[str, Any]) -> ResponseState:
+async def recall(
+    store: ResponseStore, tenant: str, body: Mapping[str, Any], *, is_large: bool = False
+) -> ResponseState:
     """The state behind a request. What is not there may be at its provider: `guard.admit` says who may use that."""
     previous: str | None = body.get("previous_response_id") or None
-    items = input_items(body.get("input"))
-    named = await store.holding(tenant, references_in(items))
+    items = await computed(is_large, input_items, body.get("input"))
+    named = await store.holding(tenant, await computed(is_large, references_in, items))
     known = {item["id"]: item for response in named for item in response.output() if item.get("id")}
+    items = await computed(is_large, resolved, items, known) if known else list(items)
     earlier = [] if previous is None else await store.conversation(tenant, previous)
-    is_background = bool(body.get("background"))
-    return ResponseState(store, tenant, previous, tuple(earlier), tuple(named), resolved(items, known), is_background)
+    return ResponseState(store, tenant, previous, tuple(earlier), tuple(named), items, bool(body.get("background")))

@@ -31,6 +31,7 @@ from plugins.gateway.core.sse import EventTooLarge
 from plugins.gateway.core.traces import provider_request_id_in
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.usage import CHARACTERS
+from plugins.gateway.large_work import LARGE_BYTES, computed
 from plugins.gateway.providers.lessons import Lessons
 from plugins.gateway.providers.targets import Target, Targets
 from plugins.gateway.upstream.billing import charge_for, cost_so_far, note_unused
@@ -79,7 +80,7 @@ class Upstreams:
             await self.lists.read_for(target)
         if call.endpoint == "embeddings" and (batches := batches_for(call, target)):
             return await embed_in_batches(call, batches, attempt, self.attempt)
-        body = overridden_body(call, target) if call.route.overrides else call.body
+        body = await computed(call.is_large, overridden_body, call, target) if call.route.overrides else call.body
         if body is not call.body:
             attempt.overridden = overridden_names(call, target, body)
             # A relayed call is not copied, because `_ask` sets its `expects_events`.
@@ -129,10 +130,10 @@ class Upstreams:
             template = target.template(outgoing.path, attempt.account)
         except ApiError as error:
             raise _unwritable(error) from None
-        headers = outgoing.headers
-        if target.provider.signer is not None or target.provider.lease is not None:
-            headers = (*headers, *target.signature(outgoing.path, outgoing.content))
-        return self._transport.call(template, outgoing.content, timer, headers)
+        post = self._transport.call
+        if target.provider.signer is None and target.provider.lease is None:
+            return post(template, outgoing.content, timer, outgoing.headers)
+        return _post_signed(partial(post, template, outgoing.content, timer), target, outgoing)
 
     async def _post_again(self, attempt: Attempt, target: Target, timer: Timer, outgoing: Outgoing) -> Reply:
         """Ask for the next part of an answer. Raises `AttemptFailed`."""
@@ -197,7 +198,7 @@ class Upstreams:
             content = (await read_body(reply, ANSWER_BYTES_MAX)).removeprefix(BOM_UTF8)
             if opened.continuation is not None:
                 content = await opened.read_last_part(content, seed.earlier_parts, ANSWER_BYTES_MAX)
-            whole = read_whole(codec, content, seed)
+            whole = await computed(len(content) > LARGE_BYTES, read_whole, codec, content, seed)
             if call.endpoint in RELAYED:
                 whole = replace(whole, content_type=reply.header(b"content-type") or b"application/octet-stream")
             elif not whole.is_final:
@@ -219,6 +220,11 @@ class Upstreams:
                 is_retried = before_s in (call.client_timeout_s, timeout_s)
                 raise AttemptFailed(silent if is_retried else replace(silent, verdict="fallback")) from None
             raise AttemptFailed(failure_of(target.provider, error)) from None
+
+
+async def _post_signed(post: Callable[..., Awaitable[Reply]], target: Target, outgoing: Outgoing) -> Reply:
+    signature = await computed(len(outgoing.content) > LARGE_BYTES, target.signature, outgoing.path, outgoing.content)
+    return await post((*outgoing.headers, *signature))
 
 
 async def _ask_vertex(send: _Send, call: Call, target: Target, withheld: Withheld | None) -> UpstreamResponse:

@@ -6,6 +6,7 @@ is estimated, and so is the output.
 
 import math
 import time
+from collections.abc import Callable
 from functools import partial
 from typing import Final
 
@@ -13,11 +14,12 @@ import trio
 
 from host.api import clock_of
 from plugins.gateway.core.counting import COUNTED
-from plugins.gateway.core.estimate import output_limit
+from plugins.gateway.core.estimate import advisors_in, output_limit
 from plugins.gateway.core.generated import generated_bytes
 from plugins.gateway.core.reading import Malformed, UpstreamError
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import CHARACTERS, MILLISECONDS, Usage, estimate_tokens, nested
+from plugins.gateway.large_work import computed
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Unused
@@ -54,16 +56,23 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
         return
     kept_nano_usd = 0 if call.reservation is None else _settle_all_but_batches(telemetry, call)
     likely = LikelyCost(call)
+    # The bound of an advisor looks up targets, which only the event loop may do.
+    is_aside = call.is_large and not advisors_in(call.body)
     if call.is_shadow:
-        call.reservation = await call.reserve(cost_max(call), 0, is_optional=True, likely=likely)
+        call.reservation = await call.reserve(
+            await computed(is_aside, cost_max, call), 0, is_optional=True, likely=likely
+        )
     elif call.state is not None and call.state.is_background and not call.stream:
         # Its client has had its answer, and cannot retry.
-        wait_s = call.deadline_s - trio.current_time()
-        call.reservation = await call.reserve(cost_max(call), 1, wait_s=wait_s, likely=likely)
+        bound = await computed(is_aside, cost_max, call)
+        call.reservation = await call.reserve(bound, 1, wait_s=call.deadline_s - trio.current_time(), likely=likely)
     else:
         began_s = trio.current_time()
-        rough = cost_max(call, is_rough=True) + kept_nano_usd
-        closer = partial(_closer_bound, call, kept_nano_usd)
+        if is_aside:
+            rough, closer = await computed(True, _both_bounds, call, kept_nano_usd)
+        else:
+            rough = cost_max(call, is_rough=True) + kept_nano_usd
+            closer = partial(_closer_bound, call, kept_nano_usd)
         call.reservation = await call.reserve(rough, 1, wait_s=call.wait_s, likely=likely, closer=closer)
         # The wait does not shorten the provider's time.
         call.deadline_s += trio.current_time() - began_s
@@ -97,6 +106,12 @@ def _settle_all_but_batches(telemetry: Telemetry, call: Call) -> int:
 
 def _closer_bound(call: Call, kept_nano_usd: int) -> int:
     return cost_max(call) + kept_nano_usd
+
+
+def _both_bounds(call: Call, kept_nano_usd: int) -> tuple[int, Callable[[], int]]:
+    """The rough bound, and the closer one in advance. The budgets would compute it on the event loop."""
+    closer = _closer_bound(call, kept_nano_usd)
+    return cost_max(call, is_rough=True) + kept_nano_usd, lambda: closer
 
 
 def note_answer(call: Call, opened: UpstreamResponse) -> None:

@@ -103,6 +103,8 @@ class Call:
     group: str = ""
     """The group of models that the request asked for, or ""."""
     labels: Labels = NO_LABELS
+    is_large: bool = False
+    """Whatever reads the whole conversation must go through `large_work.computed`."""
     _caller: Caller | None = None
     wait_s: float | None = None
     """The longest wait for open reservations, where it is not `limits.wait`."""
@@ -129,7 +131,7 @@ class Call:
     def caller(self) -> Caller:
         """The call's description for breakers and rests. The first use reads the whole request."""
         if self._caller is None:
-            self._caller = caller_of(self.tenant, self.endpoint, self.body, self.raw, self.prompt_tokens)
+            self._caller = caller_of(self.tenant, self.endpoint, self.body, self.raw, self.prompt_tokens, self.media)
         return self._caller
 
 

@@ -6,10 +6,12 @@ from dataclasses import replace
 from typing import Any
 
 import trio
-from pydantic_core import from_json, to_json
+from pydantic_core import to_json
 
-from plugins.gateway.core.reading import Whole
+from plugins.gateway.core.reading import Whole, parse_object
 from plugins.gateway.core.usage import Usage, estimate_tokens
+from plugins.gateway.core.vectors import embeddings_json
+from plugins.gateway.large_work import LARGE_BYTES, computed
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call, Unused
 from plugins.gateway.upstream.response import UpstreamResponse
@@ -84,7 +86,9 @@ async def embed_in_batches(call: Call, batches: list[Call], attempt: Attempt, as
             # A target that has just answered is not down.
             error.failure = replace(error.failure, counts=False)
         raise
-    opened.whole = joined_embeddings(wholes)
+    # A cancellation here would lose batches that are paid for.
+    with trio.CancelScope(shield=True):
+        opened.whole = await computed(sum(len(each.body) for each in wholes) > LARGE_BYTES, joined_embeddings, wholes)
     return opened
 
 
@@ -99,13 +103,13 @@ def _take_finished(call: Call, target: Target) -> list[Whole]:
 
 def joined_embeddings(wholes: list[Whole]) -> Whole:
     """One answer out of those to the batches, in their order."""
-    documents = [from_json(whole.body) for whole in wholes]
+    documents = [parse_object(whole.body) for whole in wholes]
     data = [item for document in documents for item in sorted(document["data"], key=_index_of)]
     for index, item in enumerate(data):
         item["index"] = index
     usage = _usage_of_all(wholes)
     told = {"prompt_tokens": usage.input_tokens if usage else 0, "total_tokens": usage.input_tokens if usage else 0}
-    return replace(wholes[0], body=to_json(documents[0] | {"data": data, "usage": told}), usage=usage)
+    return replace(wholes[0], body=embeddings_json(documents[0] | {"data": data, "usage": told}), usage=usage)
 
 
 def _index_of(item: dict[str, Any]) -> int:

@@ -14,6 +14,7 @@ from plugins.gateway.core.lessons.lesson import Draft, Lesson
 from plugins.gateway.core.lessons.refusals import refusal_in
 from plugins.gateway.core.lessons.remedies import lessons_from
 from plugins.gateway.core.reading import Codec, Outgoing
+from plugins.gateway.large_work import computed
 from plugins.gateway.providers.lessons import Lessons
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import AttemptFailed, Call
@@ -49,22 +50,24 @@ class Learning:
 
     async def ask(self, codec: Codec, written: Outgoing | None = None) -> UpstreamResponse:
         """The answer. Raises `AttemptFailed` with the first error that no lesson can remedy."""
-        written = written or self._write(codec)
+        is_large = self._call.is_large
+        written = written or await computed(is_large, self._write, codec)
         known = self._lessons.of(self._target.name)
         listed = self._target.listed.lessons
         draft = None
         if (known or listed) and self._call.endpoint in _WITH_HINTS:
-            draft = Draft(written, self._api_of(written))
+            draft = await computed(is_large, Draft, written, self._api_of(written))
             draft.apply((*listed, *known))
         while True:
             if draft is not None and draft.prefers_responses and (opened := await self._ask_responses()):
                 return opened
+            outgoing = written if draft is None else await computed(is_large, draft.outgoing)
             try:
-                opened = await self._send(codec, written if draft is None else draft.outgoing())
+                opened = await self._send(codec, outgoing)
             except AttemptFailed as failed:
                 if not self._may_be_about_hint(failed):
                     raise
-                draft = draft or Draft(written, self._api_of(written))
+                draft = draft or await computed(is_large, Draft, written, self._api_of(written))
                 if not self._learn(draft, failed):
                     raise
                 draft.apply((*listed, *known))
@@ -101,7 +104,7 @@ class Learning:
         codec = codec_of(target.dialect, self._call.endpoint, ("responses",))
         assert codec is not None
         try:
-            written = self._write(codec)
+            written = await computed(self._call.is_large, self._write, codec)
         except AttemptFailed:
             return None
         try:

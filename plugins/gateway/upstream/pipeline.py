@@ -19,6 +19,7 @@ from plugins.gateway.core.needs import needs_of
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.retry import Backoff, Budget
 from plugins.gateway.core.usage import Usage
+from plugins.gateway.large_work import computed
 from plugins.gateway.providers.targets import Route, plan
 from plugins.gateway.responses.origins import origins_of
 from plugins.gateway.telemetry.counters import Record, Telemetry
@@ -77,7 +78,7 @@ class Pipeline:
         """
         opened = None
         try:
-            if call.issuers is not None and (carried := carried_by(call)) is not None:
+            if call.issuers is not None and (carried := await computed(call.is_large, carried_by, call)):
                 call.origins = await origins_of(carried, call.issuers)
             opened = await self._search(call).run()
             return await self._hand_on(opened, call, sink)
@@ -98,7 +99,7 @@ class Pipeline:
             if only.serves(call.endpoint):
                 return Search(call, (only,), self._means)
         is_troubled = len(route.members) > 1 and not all(member.target.is_healthy for member in route.members)
-        needs = needs_of(call.body) if route.depends_on_needs else frozenset()
+        needs = needs_of(call.body, call.media) if route.depends_on_needs else frozenset()
         targets = plan(
             route,
             call.endpoint,
@@ -139,8 +140,9 @@ class Pipeline:
             if not is_billed:
                 bill(self._telemetry, call, target, *charge_for(opened, call))
             await opened.aclose()
-            if len(call.route.members) > 1 and not call.route.is_of_client and self._means.settings.standbys.enabled:
-                self.standbys.sample(call, target)
+            has_standbys = len(call.route.members) > 1 and not call.route.is_of_client
+            if has_standbys and self._means.settings.standbys.enabled and self.standbys.is_due(call):
+                await computed(call.is_large, self.standbys.sample, call, target)
 
 
 async def send_shadow(

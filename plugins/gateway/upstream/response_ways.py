@@ -16,6 +16,7 @@ from plugins.gateway.core.errors import ApiError, Failure
 from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.response_items import input_items, references_in
 from plugins.gateway.core.translation.namespaces import items_with_tools
+from plugins.gateway.large_work import computed
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.responses.guard import not_found
@@ -46,7 +47,7 @@ async def ask_for_response(call: Call, target: Target, ask: Ask, account: str = 
     state = call.state
     assert state is not None
     way = partial(_way, call, state, target, account or target.provider.name)
-    codec, body = way(has_responses=trio.current_time() >= target.lacks_responses_until_s)
+    codec, body = await computed(call.is_large, way, trio.current_time() >= target.lacks_responses_until_s)
     try:
         return await ask(call, target, codec, body)
     except AttemptFailed as failed:
@@ -56,8 +57,9 @@ async def ask_for_response(call: Call, target: Target, ask: Ask, account: str = 
         if not is_absent and not _has_forgotten(failed, state, body):
             raise
     if not is_absent:
-        return await ask(call, target, codec, state.whole(call.body))
-    opened = await ask(call, target, *way(has_responses=False))
+        return await ask(call, target, codec, await computed(call.is_large, state.whole, call.body))
+    codec_of_chat, body = await computed(call.is_large, way, False)
+    opened = await ask(call, target, codec_of_chat, body)
     if isinstance(codec, ResponsesCodec):
         target.lacks_responses_until_s = trio.current_time() + CHAT_ONLY_S
     return opened
@@ -71,7 +73,7 @@ def first_way(call: Call, target: Target) -> Way:
     return _choose(call, replace(call.state, native={}), target, account, has_responses=has_responses)
 
 
-def _way(call: Call, state: ResponseState, target: Target, account: str, *, has_responses: bool) -> Way:
+def _way(call: Call, state: ResponseState, target: Target, account: str, has_responses: bool) -> Way:
     state.native.pop(target.name, None)
     try:
         return _choose(call, state, target, account, has_responses=has_responses)

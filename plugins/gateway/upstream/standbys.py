@@ -75,17 +75,23 @@ class Standbys:
         for name, obstacle in found.items():
             self._attempts[call.route.name, name].append((time.monotonic(), obstacle))
 
-    def sample(self, call: Call, answered_by: Target) -> None:
-        """Try an answered call at the other targets, if its group has processor time left."""
+    def is_due(self, call: Call) -> bool:
+        """Whether the call's group has processor time left for `sample`."""
         group = self._groups[call.route.name]
         if group.to_skip:
             group.to_skip -= 1
-            return
-        began_s = self._processor_s()
-        if began_s < group.due_s:
+            return False
+        if self._processor_s() < group.due_s:
             # Without this, the sample would favour large requests, during which the clock advances most.
             group.to_skip = random.randrange(SKIPPED_MAX)
-        elif call.endpoint not in COUNTED and not ids_at(CONTINUED, "messages", call.body):
+            return False
+        return True
+
+    def sample(self, call: Call, answered_by: Target) -> None:
+        """Try an answered call at the other targets. It may run in a thread."""
+        group = self._groups[call.route.name]
+        began_s = self._processor_s()
+        if began_s >= group.due_s and call.endpoint not in COUNTED and not ids_at(CONTINUED, "messages", call.body):
             # Anthropic's SDK starts a lost thread again, so only the first request of a thread counts.
             others = (member for member in call.route.members if member.target is not answered_by)
             obstacles = {member.target.name: _obstacle(call, member) for member in others}
@@ -95,7 +101,7 @@ class Standbys:
 
     def outcomes(self, group: str, target: str) -> Counter[Obstacle | None]:
         """The recent samples by their obstacle. None counts those that the target could take."""
-        samples = self._groups[group].samples if group in self._groups else ()
+        samples = tuple(self._groups[group].samples) if group in self._groups else ()
         oldest_s = time.monotonic() - KEPT_S
         sampled = Counter(found[target] for at_s, found in samples if at_s > oldest_s and target in found)
         real = Counter(found for at_s, found in self._attempts.get((group, target), ()) if at_s > oldest_s)
@@ -107,7 +113,7 @@ class Standbys:
 def _obstacle(call: Call, member: Member) -> Obstacle | None:
     if member.target.codec(call.endpoint) is None:
         return Obstacle(f"the endpoint {call.endpoint}", f"the provider lacks the endpoint {call.endpoint}")
-    if member.all_lacks and (lacking := member.all_lacks & needs_of(call.body)):
+    if member.all_lacks and (lacking := member.all_lacks & needs_of(call.body, call.media)):
         feature = " and ".join(sorted(lacking)).replace("_", " ")
         return Obstacle(feature, f"the model lacks {feature}")
     if (window := member.context or member.target.window) is not None and call.prompt_tokens > window:

@@ -11,6 +11,7 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.provider_state import made_in
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.sse import frame
+from plugins.gateway.large_work import computed
 from plugins.gateway.responses.owners import Owner
 from plugins.gateway.responses.state import ResponseState, response_in
 from plugins.gateway.responses.store import is_id
@@ -102,6 +103,7 @@ class _StoringSink(_PassingSink):
         super().__init__(sink)
         self._state = state
         self._is_stored = call.body.get("store") is not False
+        self._is_large = call.is_large
         self._owner = call.owner
         self._provider = ""
         self._suffix: str | None = None
@@ -186,7 +188,9 @@ class _StoringSink(_PassingSink):
             await self._owner.receives([*filter(is_id, made_in("responses", response))])
 
     async def _keep(self, response: Any) -> None:
-        stored = self._state.stored(response, "" if self._suffix else self._provider) if self._is_stored else None
+        if not self._is_stored:
+            return
+        stored = await computed(self._is_large, self._state.stored, response, "" if self._suffix else self._provider)
         if stored is None:
             return
         try:

@@ -19,6 +19,7 @@ from plugins.gateway.core.needs import Need
 from plugins.gateway.core.providers import described
 from plugins.gateway.core.reading import Codec, Outgoing, reading_client_input
 from plugins.gateway.core.translation.codec import TranslatingCodec
+from plugins.gateway.large_work import computed
 from plugins.gateway.providers.identity import Issuer
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.responses.origins import Origins
@@ -114,7 +115,7 @@ async def ask_with_own_state(
         return await ask(state.foreign)
     except AttemptFailed as failed:
         second = _after_refusal(state, failed)
-        if second is None or not _differs(write, state.foreign, second):
+        if second is None or not await computed(call.is_large, _differs, write, state.foreign, second):
             raise
     return await ask(second)
 

@@ -9,6 +9,7 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Malformed, Outgoing, Seed, Whole, WholeCodec, members_besides, parse_object
 from plugins.gateway.core.translation.converse_requests import path_of
 from plugins.gateway.core.usage import Usage
+from plugins.gateway.core.vectors import embeddings_json
 
 
 class EmbeddingsOverInvokeCodec(WholeCodec):
@@ -47,4 +48,4 @@ class EmbeddingsOverInvokeCodec(WholeCodec):
         tokens = document.get("inputTextTokenCount")
         usage = Usage(tokens) if isinstance(tokens, int) else None
         told = {"prompt_tokens": tokens or 0, "total_tokens": tokens or 0}
-        return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
+        return Whole(embeddings_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)

@@ -15,6 +15,7 @@ from plugins.gateway.core.reading import (
     parse_with_list,
 )
 from plugins.gateway.core.usage import usage_of_gemini
+from plugins.gateway.core.vectors import embeddings_json
 
 
 class EmbeddingsOverGeminiCodec(WholeCodec):
@@ -38,4 +39,4 @@ class EmbeddingsOverGeminiCodec(WholeCodec):
         encode_embeddings(data, seed.encoding)
         usage = usage_of_gemini(document.get("usageMetadata"))
         told = dict.fromkeys(("prompt_tokens", "total_tokens"), usage.input_tokens if usage else 0)
-        return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
+        return Whole(embeddings_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)

@@ -32,6 +32,7 @@ from plugins.gateway.core.reading import (
 )
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import reported_by_openai, served_as, usage_of_openai
+from plugins.gateway.core.vectors import embeddings_json
 
 
 def with_model(body: dict[str, Any], raw: bytes, model: str) -> bytes:
@@ -167,7 +168,7 @@ class EmbeddingsCodec(WholeCodec):
         document = parse_with_list(content, self.member, f"there is no {self.member} in it")
         check_result_count(document[self.member], seed.body)
         if self.member == "data" and encode_embeddings(document["data"], seed.encoding):
-            content = to_json(document)
+            content = embeddings_json(document)
         return Whole(content, reported_by_openai(document))
 
 

@@ -22,6 +22,7 @@ from plugins.gateway.core.reading import (
     raise_if_error,
 )
 from plugins.gateway.core.usage import Usage, nested, usage_of_gemini
+from plugins.gateway.core.vectors import embeddings_json
 
 BATCH_METHOD: Final = "batchEmbedContents"
 
@@ -68,7 +69,7 @@ class EmbeddingsOverVertexCodec(WholeCodec):
         data = [{"object": "embedding", "index": at, "embedding": each["values"]} for at, each in enumerate(embeddings)]
         encode_embeddings(data, seed.encoding)
         told = dict.fromkeys(("prompt_tokens", "total_tokens"), usage.input_tokens if usage else 0)
-        return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
+        return Whole(embeddings_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
 
 
 def with_options_for_each_text(outgoing: Outgoing) -> Outgoing:

@@ -84,7 +84,8 @@ def test_the_sample_keeps_to_its_share_of_processor_time(monkeypatch: pytest.Mon
     )
     for _ in range(10_000):
         spent_s["requests"] += 0.005
-        sampler.sample(call, route.members[0].target)
+        if sampler.is_due(call):
+            sampler.sample(call, route.members[0].target)
     assert 0.004 < spent_s["samples"] / spent_s["requests"] < 0.01
 
 
