@@ -92,6 +92,7 @@ class People:
             if isinstance(answer, Failure):
                 listing.failures.append(answer)
                 continue
+            await trio.lowlevel.checkpoint()
             for holder in answer:
                 listed = listing.people.setdefault(holder.person.id, Listed(holder.person))
                 listed.holds.append(Note(plugin, holder.summary))

@@ -1,5 +1,6 @@
 """The page `/-/people` and its API, for administrators."""
 
+import math
 from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from typing import Any, Final
@@ -10,8 +11,9 @@ from host.asgi import Request, Response, json_response
 from host.base.errors import HttpProblem
 from host.base.person import Person
 from host.descriptors import Operation, Scope
-from host.site.people import Failure, Listing, People
+from host.site.people import Failure, Listed, Listing, People
 
+PEOPLE_PER_PAGE: Final = 100
 _NO_STORE: Final = {"Cache-Control": "no-store"}
 _AT_THE_PROVIDER: Final = (
     "The host cannot disable the account at your identity provider. Until you do that, the person can sign in again."
@@ -32,6 +34,11 @@ class RemovalRequest(BaseModel):
     )
 
 
+class _PageQuery(BaseModel):
+    q: str = Field("", max_length=255)
+    page: int = Field(1, ge=1)
+
+
 class PeopleRoutes:
     """The handlers. `authorize` raises for anybody but an administrator."""
 
@@ -48,7 +55,8 @@ class PeopleRoutes:
     )
     async def list_people(self, request: Request) -> Response:
         self._authorize(request.scope)
-        return json_response(_document(await self._people.listing()), headers=_NO_STORE)
+        listing = await self._people.listing()
+        return json_response(_document(_by_name(listing), listing.failures), headers=_NO_STORE)
 
     @Operation(
         "POST",
@@ -91,7 +99,16 @@ class PeopleRoutes:
             self._authorize(request.scope)
         except HttpProblem:
             return {"is_admin": False}
-        return {"is_admin": True, "you": request.person, **_document(await self._people.listing())}
+        wanted = request.query_as(_PageQuery)
+        listing = await self._people.listing()
+        words = wanted.q.strip().casefold()
+        found = [each for each in _by_name(listing) if words in f"{each.person.name} {each.person.id}".casefold()]
+        page_count = max(1, math.ceil(len(found) / PEOPLE_PER_PAGE))
+        # A removal may have emptied the last page.
+        number = min(wanted.page, page_count)
+        shown = found[(number - 1) * PEOPLE_PER_PAGE : number * PEOPLE_PER_PAGE]
+        pages = {"question": wanted.q, "page_number": number, "page_count": page_count}
+        return {"is_admin": True, "you": request.person, **pages, **_document(shown, listing.failures)}
 
 
 def _successor(wanted: RemovalRequest, listing: Listing, administrator: Person | None) -> Person | None:
@@ -100,13 +117,16 @@ def _successor(wanted: RemovalRequest, listing: Listing, administrator: Person |
     return None if wanted.successor is None else listing.person(wanted.successor, "successor")
 
 
-def _document(listing: Listing) -> dict[str, Any]:
-    by_name = sorted(listing.people.values(), key=lambda each: (each.person.name.casefold(), each.person.id))
-    people = [
-        {"id": each.person.id, "name": each.person.name, "holds": [asdict(note) for note in each.holds]}
-        for each in by_name
-    ]
-    return {"people": people, "not_asked": _failures(listing.failures)}
+def _by_name(listing: Listing) -> list[Listed]:
+    return sorted(listing.people.values(), key=lambda each: (each.person.name.casefold(), each.person.id))
+
+
+def _document(listed: list[Listed], failures: list[Failure]) -> dict[str, Any]:
+    people = []
+    for each in listed:
+        holds = [{"plugin": note.plugin, "text": note.text} for note in each.holds]
+        people.append({"id": each.person.id, "name": each.person.name, "holds": holds})
+    return {"people": people, "not_asked": _failures(failures)}
 
 
 def _failures(failures: list[Failure]) -> list[dict[str, str]]:

@@ -49,6 +49,7 @@ class _SystemRoutes:
         self._document: CachedDocument | None = None
         self._documented: dict[str, list[Mount]] = {}
         self._is_subscribed = False
+        self._documenting = trio.Lock()
 
     def _forget_stale_document(self) -> None:
         """The mounts of a plugin's old run would keep that whole run in memory."""
@@ -116,12 +117,17 @@ class _SystemRoutes:
         if not self._is_subscribed:  # Not earlier: a dry run builds these routes without a supervisor.
             self._site.supervisor.subscribe(lambda _: self._forget_stale_document())
             self._is_subscribed = True
-        self._forget_stale_document()
-        if self._document is None:
-            mounts = self._site.mounts()
-            made = openapi_document(self._site.version, {"host": [described()], **mounts})
-            self._document, self._documented = CachedDocument(json_response(made).body), mounts
-        return self._document.answer(request, [(b"cache-control", b"no-cache")])
+        async with self._documenting:
+            self._forget_stale_document()
+            document = self._document
+            if document is None:
+                mounts = self._site.mounts()
+                described_mounts = {"host": [described()], **mounts}
+                made = await trio.to_thread.run_sync(openapi_document, self._site.version, described_mounts)
+                document = CachedDocument(json_response(made).body)
+                self._document, self._documented = document, mounts
+                self._forget_stale_document()
+        return document.answer(request, [(b"cache-control", b"no-cache")])
 
     @Operation("GET", "/-/plugins.json", "Plugins and their states", responses={200: "the host's state"})
     async def plugins(self, request: Request) -> Response:

@@ -90,7 +90,7 @@ class Writing:
         self._apps: dict[str, ASGIApp] = {}
         self._materials: dict[Published, Material] = {}
         self._sources: dict[Path, list[dict[str, Any]]] = {}
-        # Files are read and coloured once, in one thread at a time. Requests for the same file wait for that result.
+        # Files are compiled or coloured once, in one thread at a time. Requests for the same file wait for that result.
         self._preparing = trio.Lock()
 
     def mount(self) -> Mount:
@@ -101,9 +101,9 @@ class Writing:
             self._follow_reload()
         name = scope["path"].removeprefix(f"{WRITING}/").partition("/")[0]
         slug = name if name in self._published else ""
-        if slug not in self._apps:
-            self._apps[slug] = self._article_app(self._published[slug]) if slug else self._index_app()
-        await self._apps[slug](scope, receive, send)
+        make_app = partial(self._article_app, self._published[slug]) if slug else self._index_app
+        app = await self._prepared(self._apps, slug, lambda _: make_app())
+        await app(scope, receive, send)
 
     def _follow_reload(self) -> None:
         self._plugins = self._whole.site.enabled

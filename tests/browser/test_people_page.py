@@ -66,9 +66,15 @@ def test_with_the_token_a_removal_without_a_successor_is_shown_as_incomplete(ope
     expect(row(page, "Ben")).to_contain_text("1 board without an owner")
     assert Axe().violations(page) == []
 
-    page.reload()
+    # The new owner need not be on the page.
+    page.get_by_role("searchbox").fill("BEN")
+    page.get_by_role("button", name="Search").click()
+    expect(page.locator(".people > li")).to_have_count(1)
     row(page, "Ben").get_by_role("button").click()
     page.get_by_label("New owner of the boards").select_option("cem")
     page.get_by_role("button", name="Remove person").click()
     expect(page.locator("#result h2")).to_have_text("Removed Ben")
+    expect(page.locator("#content")).to_contain_text("No name or id contains “BEN”.")
+    page.get_by_role("searchbox").fill("")
+    page.get_by_role("button", name="Search").click()
     expect(row(page, "Cem")).to_contain_text("2 boards")

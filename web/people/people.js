@@ -29,7 +29,7 @@ async function attempt(act) {
 
 /** Fetches the list again. */
 async function refresh() {
-  const response = await reach("/-/people", { headers: { accept: "text/html" } });
+  const response = await reach(`/-/people${location.search}`, { headers: { accept: "text/html" } });
   const text = await response.text().catch(connectionFailed);
   if (!response.ok) throw problemFrom(response, text);
   const page = new DOMParser().parseFromString(text, "text/html");
@@ -50,6 +50,12 @@ async function enterToken() {
 async function askForSuccessor(id, name) {
   const more = document.importNode(one("#successor-choice", HTMLTemplateElement).content, true);
   const choice = one("select", HTMLSelectElement, more);
+  // The page shows only a part of the list.
+  const { people } = (await requestJson("/-/people.json")).data;
+  const offered = new Set([...choice.options].map((option) => option.value));
+  for (const person of people) {
+    if (!offered.has(person.id)) choice.append(new Option(`${person.name} (${person.id})`, person.id));
+  }
   one("[data-id]", HTMLElement, more).textContent = id;
   for (const option of choice.options) {
     // Without a successor, the host takes the signed-in administrator.

@@ -18,7 +18,8 @@ LEFT_OUT: Final = {"quartet plugins install": "It runs pip, whose time depends o
 REASONS: Final[dict[str, str]] = {}
 _BROWSER: Final = {"accept": "text/html", "accept-encoding": "gzip, br, zstd"}
 _SEED_ROWS: Final = """
-INSERT INTO liveboard.archive SELECT 'board-' || n %% 100 + 1, n, sha512(n::text::bytea) FROM generate_series(1, %s) AS n
+INSERT INTO liveboard.archive
+SELECT 'board-' || n %% 100 + 1, n, sha512(n::text::bytea) FROM generate_series(1, %s) AS n
 """
 
 

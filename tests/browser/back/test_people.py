@@ -5,6 +5,7 @@ import pytest
 
 from host.testing import host_process
 from tests.admin import sign_in_browser
+from tests.browser.back.hand import Enter
 from tests.browser.back.office_forms import field, press
 from tests.browser.people import COOKIES, sign_in
 from tests.browser.tour import ACCOUNT, OFFICE
@@ -48,6 +49,18 @@ def test_person_is_removed_and_signs_out_after_back(hand, page, site_url):
     page.context.clear_cookies()
     hand.back()
     assert "Root" not in hand.text("body")
+
+
+def test_search_for_a_person_works_again_after_back(hand, page, site_url):
+    """Forms: people:people-bar"""
+    for name in ("ben", "cem"):
+        httpx.post(f"{site_url}/api/liveboard/rooms", json={}, cookies={"person": name}).raise_for_status()
+    sign_in(page, "root")
+    hand.visit("/-/people")
+    hand.send(Enter("[name=q]", "ben"), "form.people-bar button")
+    hand.back()
+    hand.send(Enter("[name=q]", "cem"), "form.people-bar button")
+    assert hand.read("[...document.querySelectorAll('[data-remove]')].map((each) => each.dataset.remove)") == ["cem"]
 
 
 def test_administrators_page_is_gone_after_a_sign_out_and_back(hand, page, site_url):

@@ -1,5 +1,7 @@
 """An administrator lists people, and removes one from all plugins in one step."""
 
+import re
+
 import pytest
 import trio
 from trio_websocket import ConnectionClosed
@@ -148,3 +150,19 @@ async def test_a_plugin_that_is_down_or_not_loaded_is_never_reported_as_done(tmp
 async def test_a_site_without_a_sign_in_has_no_link_to_the_page(tmp_path):
     async with running_host({}, data_dir=tmp_path) as host:
         assert 'href="/-/people"' not in (await host.http.get("/-/plugins")).text
+
+
+async def test_the_page_shows_a_hundred_people_at_a_time_and_the_api_all(tmp_path):
+    async def shown(**query):
+        html = (await host.http.get("/-/people", params=query, headers=ROOT)).raise_for_status().text
+        return re.findall(r'data-remove="([^"]+)"', html), re.findall(r'href="([^"]+)" rel="next"', html)
+
+    async with site(tmp_path) as host:
+        ids = [f"p{number:03}" for number in range(250)]
+        things_of(host, "one").people = {each: f"Straße & {each}" for each in ids}
+        things_of(host, "two").people = {}
+        assert await shown(q="STRASSE &") == (ids[:100], ["/-/people?q=STRASSE+%26&amp;page=2"])
+        assert await shown(page=3) == await shown(page=4) == (ids[200:], [])
+        assert await shown(q="p24") == (ids[240:], [])
+        assert (await host.http.get("/-/people?page=0", headers=ROOT)).status_code == 422
+        assert len((await host.http.get("/-/people.json", headers=TOKEN)).json()["people"]) == 250
