@@ -92,7 +92,7 @@ class Ledger:
 
     def replace_pruned(self, entry: Entry) -> None:
         """Put a pruned operation in the place of the whole one it is the hash of."""
-        rev = self._revs.get(_ID.pack(*entry.operation.id))
+        rev = self._revs.get(_ID.pack(entry.operation.site, entry.operation.seq))
         if rev is not None and self._leaves[rev - 1] == entry.leaf:
             self.bytes += len(entry.data) - len(self._datas[rev - 1])
             self._datas[rev - 1], self._kinds[rev - 1] = entry.data, entry.data[0]

@@ -69,7 +69,7 @@ class History:
     async def archived_kinds(self, room: str, ids: Sequence[OpId]) -> dict[OpId, int | None]:
         """The former kinds of the pruned ones among these operations; None where the archive lacks one."""
         rows = await self._postgres.fetch_all(
-            """SELECT site, seq, get_byte(a.data, 0) FROM unnest(%s::bytea[], %s::bigint[]) AS ids (site, seq)
+            """SELECT site, seq, get_byte(a.data, 0) FROM unnest(%b::bytea[], %b::bigint[]) AS ids (site, seq)
                JOIN liveboard.operations AS o USING (site, seq) LEFT JOIN liveboard.archive AS a USING (room, rev)
                WHERE room = %s AND get_byte(o.data, 0) = %s""",
             ([id.site for id in ids], [id.seq for id in ids], room, KINDS[Pruned]),

@@ -1,6 +1,7 @@
 """Takes revived marks out of the archive, with their edits. Any number of hosts may do that at once."""
 
 from collections.abc import Sequence
+from itertools import batched
 
 import trio
 
@@ -47,11 +48,12 @@ async def erase_for_good(committer: Committer, rev: int, marks: Sequence[o.OpId]
     """Erase marks under a site that never undoes. False when `rev` is no longer the latest revision."""
     board, site = committer.log.board, committer.log.final_site
     await committer.store.history.add_retired_site(committer.room, site)
-    parts = (tuple(sorted(marks[at : at + o.TARGETS_MAX])) for at in range(0, len(marks), o.TARGETS_MAX))
-    erasures = [
-        entry_of(encode_operation(o.Operation(site, seq, board.lamport_max, o.Erase(part, ((),) * len(part)))))
-        for seq, part in enumerate(parts, board.versions.get(site, 0) + 1)
-    ]
+    first_seq, lamport = board.versions.get(site, 0) + 1, board.lamport_max
+    erasures = []
+    for seq, part in enumerate(batched(marks, o.TARGETS_MAX, strict=False), first_seq):
+        await committer.slices.take()
+        erase = o.Erase(tuple(sorted(part)), ((),) * len(part))
+        erasures.append(entry_of(encode_operation(o.Operation(site, seq, lamport, erase))))
     return not erasures or await committer.store.append(committer.room, rev, erasures)
 
 

@@ -252,7 +252,7 @@ class Store:
                     WHERE id = %(room)s AND (kept OR NOT %(kept)s OR (
                         SELECT count(*) < %(kept_max)s
                             AND (%(visitor)s = ''
-                            OR count(*) FILTER (WHERE kept_by = liveboard.pseudonym(%(visitor)s)) < %(share)s)
+                            OR count(*) FILTER (WHERE kept_by = (SELECT liveboard.pseudonym(%(visitor)s))) < %(share)s)
                         FROM liveboard.rooms WHERE kept))
                     RETURNING {_ROOM_COLUMNS}""",
                 {"room": room, "kept": is_kept, "kept_max": kept_max, "visitor": visitor, "share": share},
@@ -391,7 +391,7 @@ class Store:
                    SELECT id FROM liveboard.rooms WHERE id = %s FOR NO KEY UPDATE
                ), whole AS (
                    SELECT o.room, o.rev, o.data, p.data AS pruned FROM liveboard.operations AS o
-                   JOIN unnest(%s::bytea[], %s::bigint[], %s::bytea[]) AS p (site, seq, data) USING (site, seq)
+                   JOIN unnest(%b::bytea[], %b::bigint[], %b::bytea[]) AS p (site, seq, data) USING (site, seq)
                    WHERE o.room = (SELECT id FROM room) AND o.data <> p.data
                ), replaced AS (
                    UPDATE liveboard.operations AS o SET data = whole.pruned FROM whole

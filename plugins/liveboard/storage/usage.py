@@ -1,4 +1,7 @@
-"""Asks Postgres what the boards take on disk, and who stored it. The tables hold pseudonyms, not addresses."""
+"""Asks Postgres what the boards take on disk, and who stored it. The tables hold pseudonyms, not addresses.
+
+A condition calls `pseudonym` in a subquery. Otherwise Postgres would compute it again for each row.
+"""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -28,7 +31,7 @@ class Usage:
         """The bytes that a visitor has stored on boards that still exist."""
         query = """SELECT coalesce(sum(s.bytes), 0) FROM liveboard.shares AS s
                    JOIN liveboard.rooms AS r ON r.id = s.room
-                   WHERE s.visitor = liveboard.pseudonym(%s) AND (r.demo OR NOT %s)"""
+                   WHERE s.visitor = (SELECT liveboard.pseudonym(%s)) AND (r.demo OR NOT %s)"""
         return int(await self._postgres.fetch_value(query, (visitor, demo_only)))
 
     async def add(self, amounts: Mapping[tuple[str, str], int]) -> None:
@@ -56,7 +59,7 @@ class Usage:
 
     async def rooms_made_by(self, visitor: str) -> int:
         """How many of the existing boards a visitor has made."""
-        query = "SELECT count(*) FROM liveboard.rooms WHERE made_by = liveboard.pseudonym(%s)"
+        query = "SELECT count(*) FROM liveboard.rooms WHERE made_by = (SELECT liveboard.pseudonym(%s))"
         return int(await self._postgres.fetch_value(query, (visitor,)))
 
     async def largest_rooms(self, visitor: str | None) -> list[dict[str, Any]]:
@@ -64,9 +67,9 @@ class Usage:
         rows = await self._postgres.fetch_all(
             f"""SELECT id, title, {_BYTES}, rev, image_bytes, demo, kept, made_by, extract(epoch FROM used_at)::float8
                 FROM liveboard.rooms WHERE %(visitor)s::text IS NULL
-                    OR made_by IN (%(visitor)s, liveboard.pseudonym(%(visitor)s))
+                    OR made_by IN (%(visitor)s, (SELECT liveboard.pseudonym(%(visitor)s)))
                     OR id IN (SELECT room FROM liveboard.shares
-                              WHERE visitor IN (%(visitor)s, liveboard.pseudonym(%(visitor)s)))
+                              WHERE visitor IN (%(visitor)s, (SELECT liveboard.pseudonym(%(visitor)s))))
                 ORDER BY 3 DESC, 1 LIMIT {LISTED_MAX}""",
             {"visitor": visitor},
         )

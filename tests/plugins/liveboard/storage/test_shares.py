@@ -187,3 +187,17 @@ async def test_sites_of_pages_that_never_drew_are_forgotten(public_host, postgre
         sql(postgres_url, "UPDATE liveboard.sites SET seen_at = now() - interval '2 hours'")
         await until_sql(postgres_url, "SELECT count(*) = 1 FROM liveboard.sites")
         assert sql(postgres_url, "SELECT site FROM liveboard.sites") == drawing.site
+
+
+async def test_a_visitors_pseudonym_is_not_computed_for_each_board(public_host, postgres_url):
+    boards = """INSERT INTO liveboard.rooms (id, title, access, secret, made_by)
+                SELECT 'board-' || n, '', 'open', '', 'maker' FROM generate_series(1, 200) AS n"""
+    counting = """CREATE SEQUENCE public.calls;
+                  CREATE OR REPLACE FUNCTION liveboard.pseudonym(address text) RETURNS text LANGUAGE plpgsql STABLE
+                  AS $$ BEGIN PERFORM nextval('public.calls'); RETURN address; END $$"""
+    async with public_host() as host:
+        for query in (boards, "ANALYZE liveboard.rooms", counting):
+            sql(postgres_url, query)
+        (await host.http.get(f"{API}/storage?visitor=203.0.113.9", headers=ADMIN)).raise_for_status()
+        await made(host, 1)
+        assert sql(postgres_url, "SELECT last_value FROM public.calls") < 20
