@@ -6,8 +6,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar, cast
 
-import trio
-
 from host.base.asgi_types import Scope
 from host.base.authorization import REFUSALS, is_authorized
 from host.base.errors import HostError, HttpProblem, PluginError
@@ -18,6 +16,7 @@ from host.base.remarks import SourcesOf
 if TYPE_CHECKING:
     import httpx
     import structlog
+    import trio
 
     from host.http.client.transport import TrioTransport
     from host.services.postgres import Postgres
@@ -105,11 +104,11 @@ class PluginContext:
     """The plugin's `Metrics`."""
     data_dir: Path
     """An existing folder for this plugin. If the plugin runs in every worker, each worker has its own folder."""
-    threads: trio.CapacityLimiter
+    threads: "trio.CapacityLimiter"
     """The limiter for `trio.to_thread.run_sync`, with `threads_max` threads. Calls without a limiter share another 40
     threads of this plugin, or `threads_max` if that is more.
     """
-    draining: trio.Event
+    draining: "trio.Event"
     """An event that the host sets when the plugin is about to stop. End your long-lived streams then."""
     restart_count: int = 0
     """The number of restarts after failures since the host started."""

@@ -12,8 +12,6 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
 
-from pydantic import BaseModel
-
 from host.base.asgi_types import ASGIApp as ASGIApp
 from host.base.asgi_types import Message as Message
 from host.base.asgi_types import Receive as Receive
@@ -24,6 +22,8 @@ from host.base.remarks import Remark, Surroundings
 from host.context import Service as Service
 
 if TYPE_CHECKING:
+    from pydantic import BaseModel
+
     from host.asgi import Request
     from host.context import PluginContext
 
@@ -167,7 +167,7 @@ class PluginInfo:
     """The services that the plugin uses. The context offers only these."""
     services_of: Callable[[Any], frozenset[Service]] | None = None
     """A function that returns further services for a given configuration."""
-    config: type[BaseModel] | None = None
+    config: "type[BaseModel] | None" = None
     """The pydantic model of the section `[plugins.NAME]`. Unknown keys are always refused. The model must not have the
     host's keys, such as `enabled` and `on_failure`.
     """
@@ -250,7 +250,7 @@ class PluginInfo:
 
 
 AnyFunction = TypeVar("AnyFunction", bound=Callable[..., Any])
-Answer = str | type[BaseModel] | tuple[str, type[BaseModel]]
+Answer = str | type["BaseModel"] | tuple[str, type["BaseModel"]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -280,7 +280,7 @@ class Operation:
     """The complete path, with its parameters in braces. Write a parameter that may contain slashes as `{name:path}`."""
     summary: str
     """One line about the route."""
-    request: type[BaseModel] | None = None
+    request: "type[BaseModel] | None" = None
     """The pydantic model of the JSON body. If one of its nested models sets `extra` to "allow" or "ignore", all models
     of that body must set `extra`.
     """

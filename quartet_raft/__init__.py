@@ -19,19 +19,40 @@ docs/raft/library.md is the manual. `core` is the algorithm without I/O, `runner
 log, `network` connects the nodes, `replica` puts them together.
 """
 
+from typing import TYPE_CHECKING
+
 from host.api import OutcomeUnknown as OutcomeUnknown
-from quartet_raft.blocking import BlockingReplica as BlockingReplica
-from quartet_raft.blocking import open_blocking_replica as open_blocking_replica
-from quartet_raft.core.sessions import Machine as Machine
-from quartet_raft.core.settings import Settings as Settings
-from quartet_raft.machine import MachineError as MachineError
-from quartet_raft.network.folder import NodeRemoved as NodeRemoved
-from quartet_raft.network.folder import NotThisGroup as NotThisGroup
-from quartet_raft.network.members import MembershipError as MembershipError
-from quartet_raft.replica import Replica as Replica
-from quartet_raft.replica import open_replica as open_replica
-from quartet_raft.requests import NotTaken as NotTaken
-from quartet_raft.thread import ReplicaStopped as ReplicaStopped
+from host.api import lazy_names
+
+if TYPE_CHECKING:
+    from quartet_raft.blocking import BlockingReplica as BlockingReplica
+    from quartet_raft.blocking import open_blocking_replica as open_blocking_replica
+    from quartet_raft.core.sessions import Machine as Machine
+    from quartet_raft.core.settings import Settings as Settings
+    from quartet_raft.machine import MachineError as MachineError
+    from quartet_raft.network.folder import NodeRemoved as NodeRemoved
+    from quartet_raft.network.folder import NotThisGroup as NotThisGroup
+    from quartet_raft.network.members import MembershipError as MembershipError
+    from quartet_raft.replica import Replica as Replica
+    from quartet_raft.replica import open_replica as open_replica
+    from quartet_raft.requests import NotTaken as NotTaken
+    from quartet_raft.thread import ReplicaStopped as ReplicaStopped
+else:
+    # Commands import small parts of the library, which must not bring Trio.
+    __getattr__, __dir__ = lazy_names(
+        globals(),
+        {
+            ".blocking": "BlockingReplica open_blocking_replica",
+            ".core.sessions": "Machine",
+            ".core.settings": "Settings",
+            ".machine": "MachineError",
+            ".network.folder": "NodeRemoved NotThisGroup",
+            ".network.members": "MembershipError",
+            ".replica": "Replica open_replica",
+            ".requests": "NotTaken",
+            ".thread": "ReplicaStopped",
+        },
+    )
 
 __all__ = [
     "BlockingReplica",

@@ -9,9 +9,9 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
-from quartet_raft.core.settings import Settings
+from quartet_raft.core.settings import SECRET_BYTES_MIN, Settings
 from quartet_raft.network.directory import Address, parse_address
-from quartet_raft.network.options import SECRET_BYTES_MIN, NodeOptions
+from quartet_raft.network.options import NodeOptions
 
 AddressLike: TypeAlias = str | tuple[str, int]
 BYTES: Final = (bytes, bytearray, memoryview)

@@ -1,6 +1,5 @@
 """Tells readers on Trio, on asyncio and in threads when their node gains or loses the leadership."""
 
-import asyncio
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -55,6 +54,8 @@ class Leadership:
                     yield step
 
     async def __aiter__(self) -> AsyncIterator[bool]:
+        import asyncio  # A node on Trio starts sooner without it.
+
         on_trio = trio.lowlevel.in_trio_task()
         changed = trio.Semaphore(0) if on_trio else asyncio.Semaphore(0)
         soon: Callable[..., object] = (

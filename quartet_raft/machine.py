@@ -147,6 +147,9 @@ class CheckedSessions(Sessions):
         if inspect.isawaitable(result) or inspect.isgenerator(result):
             raise self._returned("restore", self.applied_index, result, "None")
 
+    def _restore_loaded_machine(self, loader: Any) -> None:
+        self._call("restore", self.applied_index, super()._restore_loaded_machine, loader)
+
     def _call(self, method: str, index: int, function: Callable[..., Any], *arguments: object) -> object:
         try:
             return function(*arguments)

@@ -1,6 +1,5 @@
 """One node of a group, with everything around it: its folder, its connections to the others, and its state machine."""
 
-import asyncio
 import inspect
 import logging
 import secrets
@@ -69,6 +68,8 @@ def _on_its_loop(method: _Method) -> _Method:
     async def call(self: "Replica", *arguments: object, **named: object) -> object:
         if self.thread is None or self.thread is threading.current_thread():
             return await method(self, *arguments, **named)
+        import asyncio  # A node on Trio starts sooner without it.
+
         return await asyncio.wrap_future(self.thread.submit(partial(method, self, *arguments, **named)))
 
     return cast("_Method", call)

@@ -38,7 +38,7 @@ from quartet_raft.disk_task import DiskWriter
 from quartet_raft.inbox import Inbox
 from quartet_raft.paced_node import PacedNode
 from quartet_raft.requests import Applied, BatchCall, Call, Outcome, Sink, Timeouts, reading
-from quartet_raft.snapshot_task import Snapshotter
+from quartet_raft.snapshot_task import Snapshotter, restore_machine
 from quartet_raft.storage import Storage, StorageFailed
 
 PASS_INPUTS: Final = 128
@@ -435,7 +435,7 @@ class NodeRunner:
                 self._transport.send(message)
         if restore is not None:
             with self.snapshots.busy:
-                machine.restore(restore.data[:])
+                restore_machine(machine, restore)
             if self.comparison is not None:
                 self.comparison.note_restore()
             if not restore.data:

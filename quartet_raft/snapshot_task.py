@@ -12,12 +12,13 @@ import trio
 
 from quartet_raft.core.configuration import encode_configuration
 from quartet_raft.core.inputs import SnapshotTaken
+from quartet_raft.core.messages import Snapshot
 from quartet_raft.core.node import Node
 from quartet_raft.core.sessions import Sessions
+from quartet_raft.core.settings import SNAPSHOT_EVERY
 from quartet_raft.storage import Storage
 from quartet_raft.storage.snapshot_files import damage_of
 
-SNAPSHOT_EVERY: Final = 50_000
 STRETCH_BYTES: Final = 4 * 1024 * 1024
 STRETCH_MAX: Final = 5
 """The default number of entries between snapshots counts once per `STRETCH_BYTES` of the last one, up to so many times.
@@ -25,6 +26,7 @@ STRETCH_MAX: Final = 5
 Each snapshot repeats the whole state with its history, which would otherwise cost a fifth of a busy node's time.
 """
 WRITE_BYTES: Final = 1024 * 1024
+LOAD_BYTES: Final = 256 * 1024
 PAUSE_FACTOR: Final = 5
 """A pause between two parts lasts this many times as long as making the last part did.
 
@@ -72,6 +74,7 @@ class Snapshotter:
         """What was wrong with each snapshot that was replaced for its damage."""
         self._asked = 0
         self._renew_to = 0
+        self._wanted = 0
         self._frozen: Frozen | None = None
         self._wake = trio.Event()
 
@@ -92,7 +95,7 @@ class Snapshotter:
             return
         is_large = self._bytes_max > 0 and self._node.log.bytes_between(since, applied) >= self._due_bytes()
         damage = damage_of(self._node.snapshot) if since == self._node.snapshot.index else ""
-        is_renewed = since < self._renew_to
+        is_renewed = since < max(self._renew_to, self._wanted)
         if not (is_large or damage or is_renewed) and applied - since < self._due_entries():
             return
         if self._in_background:
@@ -111,6 +114,11 @@ class Snapshotter:
         if applied > max(self._node.snapshot.index, self._asked):
             self._asked = applied
             self._taken(SnapshotTaken(applied, self._machine.snapshot()))
+
+    def ask(self) -> None:
+        """Have a snapshot of all that is applied now taken, at the usual pace."""
+        self._wanted = self._machine.applied_index
+        self.start_if_due()
 
     async def renew(self) -> None:
         """Wait until the node has a snapshot of all that is applied now. After a cancellation, it is still taken."""
@@ -149,6 +157,17 @@ class Snapshotter:
         return self._node.log.bytes_between(self._asked, self._node.log.last_index) / max(
             self._due_bytes(), BACKLOG_BYTES_MIN
         )
+
+
+def restore_machine(machine: Sessions, snapshot: Snapshot) -> None:
+    """Restore in parts if the machine can, so that the snapshot is never in memory as a whole."""
+    loader = machine.open_loader()
+    if loader is None:
+        machine.restore(snapshot.data[:])
+        return
+    for at in range(0, len(snapshot.data), LOAD_BYTES):
+        loader.add(snapshot.data[at : at + LOAD_BYTES])
+    machine.restore_loaded(loader)
 
 
 def freeze(node: Node, machine: Sessions) -> Frozen:

@@ -4,7 +4,6 @@ Handing over a call or its cancellation never waits for that loop, so a slow `ap
 AnyIO's portal waits in both places.
 """
 
-import asyncio
 import logging
 import os
 import threading
@@ -70,6 +69,8 @@ class NodeThread(threading.Thread):
     @asynccontextmanager
     async def for_asyncio(self) -> AsyncIterator[None]:
         """Run for the block. The node's failure cancels the block, as it does on Trio."""
+        import asyncio  # A node on Trio starts sooner without it.
+
         self.start()
         try:
             await asyncio.wrap_future(self._listening)
@@ -85,6 +86,8 @@ class NodeThread(threading.Thread):
             await asyncio.wrap_future(self._ended)
 
     async def _watch(self) -> None:
+        import asyncio
+
         await asyncio.wrap_future(self._ended)
         self._raise_failure()
 

@@ -1,15 +1,17 @@
 """Request bodies: size-limited reading and validation, with errors reported as HTTP problems."""
 
 import json
-from typing import Any, Final, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, TypeVar, overload
 
 import trio
-from pydantic import BaseModel, ValidationError
-from pydantic_core import from_json
+from pydantic_core import ValidationError, from_json
 
 from host.base.asgi_types import Receive, Scope
 from host.base.errors import HostError, HttpProblem
 from host.base.validation_messages import complaint
+
+if TYPE_CHECKING:
+    from pydantic import BaseModel
 
 JSON_BYTES_MAX = 1024 * 1024
 
@@ -19,7 +21,7 @@ LOOP_BYTES_MAX = 100_000
 FAULTS_MAX = 100
 """Faults that an answer lists; it says how many there are."""
 
-Model = TypeVar("Model", bound=BaseModel)
+Model = TypeVar("Model", bound="BaseModel")
 
 
 class ClientDisconnected(HostError):
@@ -58,7 +60,7 @@ async def read_json(scope: Scope, receive: Receive, model: type[Model], bytes_ma
 @overload
 async def read_json(scope: Scope, receive: Receive, model: None = None, bytes_max: int = ...) -> Any: ...
 async def read_json(
-    scope: Scope, receive: Receive, model: type[BaseModel] | None = None, bytes_max: int = JSON_BYTES_MAX
+    scope: Scope, receive: Receive, model: type["BaseModel"] | None = None, bytes_max: int = JSON_BYTES_MAX
 ) -> Any:
     """Read a JSON body, and validate it when a `model` is given.
 
@@ -70,7 +72,7 @@ async def read_json(
     return await parse_json_aside(await read_body(receive, bytes_max), model)
 
 
-async def parse_json_aside(body: bytes, model: type[BaseModel] | None) -> Any:
+async def parse_json_aside(body: bytes, model: type["BaseModel"] | None) -> Any:
     """`parse_json` for the event loop, which a large body does not hold up."""
     if len(body) <= LOOP_BYTES_MAX:
         return parse_json(body, model)
@@ -81,7 +83,7 @@ async def parse_json_aside(body: bytes, model: type[BaseModel] | None) -> Any:
 def parse_json(body: bytes, model: type[Model]) -> Model: ...
 @overload
 def parse_json(body: bytes, model: None = None) -> Any: ...
-def parse_json(body: bytes, model: type[BaseModel] | None = None) -> Any:
+def parse_json(body: bytes, model: type["BaseModel"] | None = None) -> Any:
     """Parse JSON (RFC 8259: no NaN, no infinity) and validate it. Raises `HttpProblem` like `read_json`."""
     # pydantic reads NaN and infinities out of JSON; a look for their names is cheaper than parsing everything twice.
     if model is None or b"NaN" in body or b"Infinity" in body:

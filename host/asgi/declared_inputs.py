@@ -2,17 +2,19 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 from urllib.parse import quote
 
-from pydantic import BaseModel, RootModel, ValidationError
-from pydantic_core import from_json
+from pydantic_core import ValidationError, from_json
 
 from host.asgi.body import FAULTS_MAX, LOOP_BYTES_MAX, invalid
 from host.asgi.forms import DECLARE_FORM
 from host.asgi.parameters import Mistake, ValueRule, is_incidental
 from host.base.errors import HostError, HttpProblem
 from host.descriptors import Operation
+
+if TYPE_CHECKING:
+    from pydantic import BaseModel
 
 _NAME_CHARS_MAX: Final = 80
 """An answer repeats this much of an unknown name."""
@@ -180,7 +182,7 @@ class DeclaredInputs:
 
     def _members(self) -> list[str]:
         model = self._operation.request
-        if model is None or issubclass(model, RootModel):
+        if model is None or model.__pydantic_root_model__:
             return []
         return [field.alias or name for name, field in model.model_fields.items()]
 
@@ -221,7 +223,7 @@ def _small_document(body: bytes) -> object:
         return body
 
 
-def _refuse_unknown_members(model: type[BaseModel], body: bytes) -> None:
+def _refuse_unknown_members(model: type["BaseModel"], body: bytes) -> None:
     try:
         model.model_validate_json(body, extra="forbid")
     except ValidationError as error:
@@ -230,7 +232,7 @@ def _refuse_unknown_members(model: type[BaseModel], body: bytes) -> None:
             raise invalid(error, "body") from None
 
 
-def _lenient_model(operation: Operation) -> type[BaseModel] | None:
+def _lenient_model(operation: Operation) -> type["BaseModel"] | None:
     """The body's model, if it or a model in it drops unknown members only because that is pydantic's default."""
     if operation.request is None:
         return None
@@ -247,7 +249,7 @@ def _lenient_model(operation: Operation) -> type[BaseModel] | None:
     return operation.request
 
 
-def _models_in(schema: object) -> Iterator[type[BaseModel]]:
+def _models_in(schema: object) -> Iterator[type["BaseModel"]]:
     """The models with named members in pydantic's schema of a type."""
     if isinstance(schema, Mapping):
         if schema.get("type") == "model" and "cls" in schema and not schema.get("root_model"):

@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-import structlog
 import trio
 
 from host.asgi.answers import encode_headers
@@ -18,6 +17,7 @@ from host.asgi.parameters import query_pairs
 from host.asgi.request import Request
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
 from host.base.errors import HttpProblem
+from host.base.loggers import get_logger
 from host.descriptors import Mount, Operation, Page
 
 INPUT_GUARD: Final = "quartet.input_guard"
@@ -26,7 +26,7 @@ INPUT_GUARD: Final = "quartet.input_guard"
 _LOGGED_NAMES_MAX: Final = 200
 """How many undeclared inputs the log names per run of a plugin. A stranger can make up any number."""
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,10 +1,10 @@
 """A request as handlers see it: a thin, lazy view of the ASGI scope."""
 
 from collections.abc import Mapping
-from typing import Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 import trio
-from pydantic import BaseModel, ValidationError
+from pydantic_core import ValidationError
 
 from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, invalid, parse_json_aside, read_body
 from host.asgi.forms import Form, read_form
@@ -12,7 +12,10 @@ from host.asgi.parameters import is_cache_buster, is_incidental, query_pairs, qu
 from host.base.asgi_types import Receive, Scope, Send
 from host.base.person import Person, person_of
 
-Model = TypeVar("Model", bound=BaseModel)
+if TYPE_CHECKING:
+    from pydantic import BaseModel
+
+Model = TypeVar("Model", bound="BaseModel")
 
 
 def header(scope: Scope, name: bytes) -> bytes | None:
@@ -23,7 +26,7 @@ def header(scope: Scope, name: bytes) -> bytes | None:
     return None
 
 
-def _input_names(model: type[BaseModel]) -> set[str]:
+def _input_names(model: type["BaseModel"]) -> set[str]:
     """The names and aliases of a model's fields."""
     names = set(model.model_fields)
     for field in model.model_fields.values():
@@ -103,7 +106,7 @@ class Request:
         except ValidationError as error:
             raise invalid(error, "query") from None
 
-    def _query_for(self, model: type[BaseModel]) -> dict[str, str]:
+    def _query_for(self, model: type["BaseModel"]) -> dict[str, str]:
         """The query without the parameters that are not meant for the route."""
         known = _input_names(model)
         extra = model.model_config.get("extra") or "ignore"
@@ -126,7 +129,7 @@ class Request:
     async def json(self, model: type[Model], bytes_max: int = ...) -> Model: ...
     @overload
     async def json(self, model: None = None, bytes_max: int = ...) -> Any: ...
-    async def json(self, model: type[BaseModel] | None = None, bytes_max: int = JSON_BYTES_MAX) -> Any:
+    async def json(self, model: type["BaseModel"] | None = None, bytes_max: int = JSON_BYTES_MAX) -> Any:
         """The body as JSON, or as an object of the pydantic `model`. A body above 100 kB is validated in a thread.
 
         Raises:

@@ -4,8 +4,6 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
 from typing import Any, Final, Generic, NoReturn, Protocol, TypeVar
 
-import trio
-
 from host.base.errors import ServiceUnavailable
 
 T = TypeVar("T")
@@ -70,6 +68,8 @@ class Extensions(Generic[T]):
         Since plugin API 1.6.
         """
         if self._supervisor is not None and self.is_coming(plugin):
+            import trio  # The help of a command imports this module, and must be quick.
+
             with trio.move_on_after(_WAIT_S):
                 await self._supervisor.wait_for(lambda: not self.is_coming(plugin))
 

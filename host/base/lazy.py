@@ -11,7 +11,7 @@ Lookups = tuple[Callable[[str], Any], Callable[[], list[str]]]
 
 
 def lazy_names(namespace: dict[str, Any], modules: Mapping[str, str]) -> Lookups:
-    """`namespace` is the module's `globals()`. `modules` has, for each relative module, its names between spaces."""
+    """`namespace` is the module's `globals()`. `modules` has, for each module, its names between spaces."""
     homes = {name: module for module, names in modules.items() for name in names.split()}
 
     def get(name: str) -> Any:

@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 if TYPE_CHECKING:
+    import structlog
+
     from host.base.blocking_client import BlockingClient
 
 
@@ -18,8 +20,8 @@ class PlainContext(Protocol):
     def data_dir(self) -> Path:
         """Make the plugin's folder, and return it."""
 
-    def configure_logging(self) -> None:
-        """Log as the configuration says. A command that may log calls this first."""
+    def open_log(self) -> "structlog.stdlib.BoundLogger":
+        """Send all logs where the configuration says, and return the plugin's logger. Its first use is slow."""
 
 
 class PlainCommand(NamedTuple):

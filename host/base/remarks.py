@@ -4,9 +4,10 @@ import difflib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from pydantic import BaseModel
+if TYPE_CHECKING:
+    from pydantic import BaseModel
 
 _SIMILARITY_MIN: Final = 0.75
 """Two names that are at least so similar may differ by a typing error."""
@@ -69,7 +70,9 @@ class Surroundings:
     """The same function as `ctx.sources_of`."""
 
 
-def without_effect(table: BaseModel, keys: str, reason: str, *, below: tuple[str | int, ...] = ()) -> Iterator[Remark]:
+def without_effect(
+    table: "BaseModel", keys: str, reason: str, *, below: tuple[str | int, ...] = ()
+) -> Iterator[Remark]:
     """Yield a `Remark` for each of these keys that differs from its default. Since plugin API 1.7.
 
     An example is `without_effect(config, "ttl size", "while the cache is off")`. `keys` has spaces between the names,

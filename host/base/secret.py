@@ -7,15 +7,19 @@ import os
 import re
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
-
-from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
-from pydantic_core import core_schema
+from typing import TYPE_CHECKING, Any, Final
 
 from host.base.errors import HostError
 from host.base.redaction import REDACTED, redact_url
 from host.base.text_files import decode_text, invisible_character
-from host.base.units import unusable
+from host.base.unusable import unusable
+
+if TYPE_CHECKING:
+    from pydantic import GetCoreSchemaHandler, GetJsonSchemaHandler
+    from pydantic_core import core_schema
+
+UNGUESSABLE_CHARS: Final = 20
+"""Length at which a random token is unguessable even with no rate limit: about 80 bits in hex."""
 
 # A secret file larger than this is a wrong path, not a secret.
 SECRET_FILE_BYTES_MAX: Final = 64 * 1024
@@ -69,15 +73,17 @@ class Secret:
         return self
 
     @classmethod
-    def _read(cls, value: object, info: core_schema.ValidationInfo) -> "Secret":
+    def _read(cls, value: object, info: "core_schema.ValidationInfo") -> "Secret":
         if isinstance(value, cls):
             return value
         if not isinstance(value, Mapping):
             raise unusable(_EXPECTED_SECRET, f"{_kind(value)}, not shown")
-        return cls(*_resolved(value, info.context or {}), reference=value)
+        return cls(resolve_secret(value, info.context or {}), reference=value)
 
     @classmethod
-    def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> core_schema.CoreSchema:
+    def __get_pydantic_core_schema__(cls, source: Any, handler: "GetCoreSchemaHandler") -> "core_schema.CoreSchema":
+        from pydantic_core import core_schema  # Some commands read secrets without pydantic.
+
         return core_schema.with_info_plain_validator_function(
             cls._read,
             serialization=core_schema.plain_serializer_function_ser_schema(_dump, info_arg=True, when_used="json"),
@@ -85,7 +91,7 @@ class Secret:
 
     @classmethod
     def __get_pydantic_json_schema__(
-        cls, schema: core_schema.CoreSchema, handler: GetJsonSchemaHandler
+        cls, schema: "core_schema.CoreSchema", handler: "GetJsonSchemaHandler"
     ) -> dict[str, Any]:
         return {"anyOf": _reference_schemas()}
 
@@ -112,28 +118,28 @@ class ServiceUrl(Secret):
     __str__ = __repr__
 
     @classmethod
-    def _read(cls, value: object, info: core_schema.ValidationInfo) -> "Secret":
+    def _read(cls, value: object, info: "core_schema.ValidationInfo") -> "Secret":
         if isinstance(value, cls):
             return value
         reference = value if isinstance(value, Mapping) else None
         if reference is not None:
-            value = _resolved(reference, info.context or {})[0]
+            value = resolve_secret(reference, info.context or {})
         if not isinstance(value, str) or (value != "embedded" and not re.match(r"[a-z][a-z0-9+]*://.", value)):
             raise unusable(_EXPECTED_URL, f"{_kind(value)}, not shown")
         return cls(value, reference=reference)
 
     @classmethod
     def __get_pydantic_json_schema__(
-        cls, schema: core_schema.CoreSchema, handler: GetJsonSchemaHandler
+        cls, schema: "core_schema.CoreSchema", handler: "GetJsonSchemaHandler"
     ) -> dict[str, Any]:
         return {"anyOf": [{"type": "string", "examples": ["embedded"]}, *_reference_schemas()]}
 
 
-def _dump(secret: Secret, info: core_schema.SerializationInfo) -> Any:
+def _dump(secret: Secret, info: "core_schema.SerializationInfo") -> Any:
     return secret.reveal() if (info.context or {}).get("reveal") else secret.shown()
 
 
-def _resolved(reference: Mapping[Any, Any], context: Mapping[str, Any]) -> tuple[str]:
+def resolve_secret(reference: Mapping[Any, Any], context: Mapping[str, Any]) -> str:
     """Resolve a reference to its text. `context` may have the `env`, and the `files` of `secret_file_content`.
 
     Raises:
@@ -144,9 +150,9 @@ def _resolved(reference: Mapping[Any, Any], context: Mapping[str, Any]) -> tuple
         case {"env": str(name), **rest} if name and not rest:
             if not env.get(name):
                 raise unusable(f"the environment variable {name} to be set", "it unset or empty")
-            return (env[name],)
+            return env[name]
         case {"file": str(name), **rest} if name and not rest:
-            return (_read_secret_file(Path(name), context.get("files", {})),)
+            return _read_secret_file(Path(name), context.get("files", {}))
     raise unusable(_EXPECTED_SECRET, "another table, not shown")
 
 

@@ -10,7 +10,8 @@ from decimal import Decimal
 from typing import Annotated, Final
 
 from pydantic import BeforeValidator, PlainSerializer, ValidationInfo, WithJsonSchema
-from pydantic_core import PydanticCustomError
+
+from host.base.unusable import unusable
 
 # Largest first: a duration names each unit once, in this order.
 DURATION_UNITS: Final[Mapping[str, Decimal]] = {
@@ -42,11 +43,6 @@ _NUMBER_CHARS_MAX: Final = 40
 
 _BARE_RETENTION_MIN: Final = 1000
 """A smaller number without a unit is more likely to mean days or hours than seconds."""
-
-
-def unusable(expected: str, found: str = "") -> PydanticCustomError:
-    """Build a validation error with a custom expectation. `found` replaces the displayed input."""
-    return PydanticCustomError("quartet_expected", "expected {expected}", {"expected": expected, "found": found})
 
 
 def parse_duration(value: object) -> float:

@@ -1,14 +1,14 @@
 """The commands of `quartet`, one module per command.
 
-Each module is a `CommandModule`: it has an `EXAMPLE` of command lines that work as they stand, declares its arguments,
-and returns an `Exit` code from `run`. It writes through the `Terminal` that it is given. The commands of plugins
-(`quartet NAME-OF-PLUGIN …`) share one module, which gives them a context with the plugin's services.
+Each module is a `CommandModule`: it returns an `Exit` code from `run`, and writes through the `Terminal` that it is
+given. `arguments` declares the arguments of them all. `of_plugin` finds the commands of plugins
+(`quartet NAME-OF-PLUGIN …`), and `plain` or `with_context` runs them.
 
 A command's module is imported only when it is needed, so this file must not import one. Commands only parse and print
 around the rest of the host, and nothing but the command line may import them.
 """
 
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Mapping
 from enum import IntEnum
 from importlib import import_module
@@ -30,11 +30,6 @@ class Exit(IntEnum):
 
 class CommandModule(Protocol):
     """The interface of a command module in this package."""
-
-    EXAMPLE: str
-
-    def add_arguments(self, parser: ArgumentParser) -> None:
-        """Declare the command's arguments."""
 
     def run(self, arguments: Namespace, terminal: Terminal) -> int:
         """Carry the command out and return its exit code."""

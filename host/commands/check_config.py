@@ -1,13 +1,13 @@
 """`quartet check-config`: lists the mistakes in the configuration, or prints its effective values."""
 
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from typing import Any
 
 import trio
 
 from host.base.errors import ConfigError, HostError
 from host.commands import Exit
-from host.commands.options import add_config_options, add_json_option, settings_from
+from host.commands.options import settings_from
 from host.commands.terminal import Terminal
 from host.config.errors import value_at
 from host.config.loading import effective
@@ -16,18 +16,6 @@ from host.config.toml_text import dotted, toml_lines
 from host.http.server.engine import resolve
 from host.loader.inventory import Inventory, take_inventory
 from host.review.step import review
-
-EXAMPLE = "quartet check-config\nquartet check-config --show-effective --set server.port=80"
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "--show-effective",
-        action="store_true",
-        help="print every key with its value and where that comes from, as TOML; secrets stay references",
-    )
-    add_json_option(parser)
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

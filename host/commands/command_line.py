@@ -1,6 +1,5 @@
 """Parses the command line, runs the command, and reports errors."""
 
-import difflib
 import io
 import os
 import sys
@@ -11,6 +10,7 @@ from pathlib import Path
 
 from host.base.errors import ConfigError, HostError, PluginError
 from host.commands import HELP, NAMES, Exit, command
+from host.commands.arguments import DECLARATIONS
 from host.commands.options import parse_command_line, settings_from, split_config_options
 from host.commands.terminal import Terminal
 
@@ -62,7 +62,7 @@ def carry_out(words: Sequence[str]) -> int:
 
 
 def build_parser(chosen: str | None) -> ArgumentParser:
-    """The parser of the command line; of the commands only the `chosen` one is imported and knows its arguments."""
+    """The parser of the command line; of the commands only the `chosen` one knows its arguments."""
     parser = ArgumentParser(
         prog="quartet",
         description=_DESCRIPTION,
@@ -79,10 +79,7 @@ def build_parser(chosen: str | None) -> ArgumentParser:
             formatter_class=RawDescriptionHelpFormatter,
         )
         if name == chosen:
-            module = command(name)
-            own.epilog = "example:\n" + "".join(f"  {line}\n" for line in module.EXAMPLE.splitlines())
-            module.add_arguments(own)
-            own.set_defaults(run=module.run)
+            DECLARATIONS[name](own)
     return parser
 
 
@@ -116,7 +113,8 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
         return Exit.USAGE
     is_long = arguments.command in ("schema", "routes") or getattr(arguments, "show_effective", False)
     pages = StringIO() if is_long and terminal.out.isatty() else None
-    code: int = arguments.run(arguments, terminal if pages is None else Terminal(pages, terminal.err))
+    module = command(arguments.command)
+    code = module.run(arguments, terminal if pages is None else Terminal(pages, terminal.err))
     if pages is not None and pages.tell():
         from pydoc import pager
 
@@ -131,12 +129,13 @@ def _plugin_files(words: list[str]) -> dict[str, Path]:
 
 
 def _plugin_command(words: list[str], terminal: Terminal) -> int:
-    from host.commands.plugin_help import built_in_parser
-
-    if words[1:] in ([], ["-h"], ["--help"]) and (parser := built_in_parser(words[0])):
-        parser.parse_args(words[1:])  # It prints the help or the usage, and exits.
-
     from host.commands import of_plugin
+
+    if listing := of_plugin.listing_of(words[0]):
+        return of_plugin.run_listed(words[0], listing, words[1:], terminal)
+
+    from difflib import get_close_matches
+
     from host.loader.discovery import find_candidates
 
     candidates, _ = find_candidates()
@@ -144,7 +143,7 @@ def _plugin_command(words: list[str], terminal: Terminal) -> int:
         candidates, _ = find_candidates(files=_plugin_files(words[1:]))
     if words[0] in candidates:
         return of_plugin.run(candidates[words[0]], words[1:], terminal, candidates)
-    near = difflib.get_close_matches(words[0], [*NAMES, *candidates], n=1)
+    near = get_close_matches(words[0], [*NAMES, *candidates], n=1)
     hint = f'did you mean "{near[0]}"?' if near else "quartet --help lists them"
     terminal.problems([f'there is no command "{words[0]}" — {hint}'])
     return Exit.USAGE

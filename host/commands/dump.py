@@ -5,26 +5,15 @@ import stat
 import subprocess
 import sys
 import tempfile
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from pathlib import Path
 
 from host.base.durable import sync_file, sync_folder
 from host.base.errors import HostError
 from host.commands import Exit
 from host.commands.database import Database, use_database, valid_settings
-from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
 from host.runtime.upgrade_dump import PG_DUMP_OPTIONS
-
-EXAMPLE = "quartet dump quartet.dump\nquartet dump - > quartet.dump"
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("file", type=Path, help="the file to write, in the format of pg_dump -Fc; - is standard output")
-    parser.add_argument(
-        "--replace", action="store_true", help="overwrite an existing file, or write into a pipe or a device"
-    )
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

@@ -4,7 +4,7 @@ import keyword
 import os
 import re
 import shlex
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Iterator
 from importlib.metadata import version
 from importlib.resources import files
@@ -18,20 +18,11 @@ from host.commands.terminal import Terminal
 from host.config.settings import RESERVED_KEYS
 from host.loader.discovery import HOST_DISTRIBUTION, find_candidates
 
-EXAMPLE = "quartet new-plugin weather\nquartet new-plugin weather --into ~/src"
-
 NAME_CHARS_MAX: Final = 40
 _NAME: Final = re.compile(r"[a-z][a-z0-9]*(?:_[a-z0-9]+)*", re.ASCII)
 TEMPLATE: Final = files(__package__.removesuffix(".commands")) / "template"
 _SUFFIX: Final = ".in"
 _PLACEHOLDER: Final = re.compile(r"@(\w+)@")
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("name", metavar="NAME", help="in lower snake case, as in weather or weather_feed")
-    parser.add_argument(
-        "--into", type=Path, default=Path(), metavar="DIR", help="where to make the folder NAME (default: here)"
-    )
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

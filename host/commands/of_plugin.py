@@ -1,44 +1,58 @@
-"""`quartet NAME-OF-PLUGIN command …`: the commands that plugins bring, run with their services."""
+"""`quartet NAME-OF-PLUGIN command …`: finds a plugin's command, parses its arguments, and runs it.
+
+Importing a plugin and its libraries takes ten times as long as most commands. So each built-in plugin has a
+`help.toml`, which repeats its summary and its commands, and names the module whose `COMMANDS` hold each of them.
+"""
 
 import signal
 import threading
-from argparse import ArgumentParser, Namespace
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import AsyncExitStack, contextmanager
-from functools import partial
-from pathlib import Path
-from typing import Any
+import tomllib
+from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
 
-import structlog
-import trio
-
-from host.base.crashes import unwrap_single_error
-from host.base.data_dir import ensure_directory, ensure_private_directory
+from host.base.plain_commands import PlainCommand
 from host.commands import Exit
-from host.commands.options import add_config_options, parse_command_line, settings_from
-from host.commands.plugin_help import plugin_parser
-from host.commands.postgres_choice import check_choice_of_postgres
-from host.commands.running_host import open_host_client
+from host.commands.options import add_config_options, parse_command_line
 from host.commands.terminal import Terminal
-from host.config.settings import Settings
-from host.context import PluginContext
-from host.descriptors import Command
-from host.loader.discovery import Candidate, LoadedPlugin, commands_of, load
-from host.loader.inventory import take_valid_inventory
-from host.runtime.plugin_run import RunSettings
-from host.runtime.plugin_services import Lender
-from host.runtime.upgrade_dump import dump_before_command
-from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_postgres, run_embedded_redis
-from host.services.embedded.cluster import has_database
-from host.services.lasting_facts import apply_lasting_facts
-from host.services.logs import configure_logging
-from host.services.metrics import plugin_metrics
-from host.services.migrations import migrate
-from host.services.old_hosts import WATCH_S
+from host.loader import BUILT_IN_FOLDER, BUILT_IN_PACKAGE
+
+if TYPE_CHECKING:
+    from host.descriptors import Command
+    from host.loader.discovery import Candidate, LoadedPlugin
+
+
+def listing_of(name: str) -> dict[str, Any] | None:
+    """The `help.toml` of a built-in plugin. None for any other name."""
+    for path in BUILT_IN_FOLDER.glob("*/help.toml"):
+        if path.parent.name == name:
+            return tomllib.loads(path.read_text(encoding="utf-8"))
+    return None
+
+
+def listed_commands(name: str, listing: Mapping[str, Any], word: str) -> "list[Command | PlainCommand]":
+    """The command that is called `word`, if there is one. Only its own module is imported."""
+    for module, words in listing["modules"].items():
+        if word in words:
+            commands = import_module(module, f"{BUILT_IN_PACKAGE}.{name}").COMMANDS
+            return [command for command in commands if command.name == word]
+    return []
+
+
+def run_listed(name: str, listing: Mapping[str, Any], words: Sequence[str], terminal: Terminal) -> int:
+    """Like `run`, for a built-in plugin. It loads the plugin only for a command that needs a `PluginContext`."""
+    parser, parsers = _parsers(name, listing["summary"], listing["commands"])
+    # The command's name may follow the value of an option, such as --config.
+    for word in parsers.keys() & words:
+        for command in listed_commands(name, listing, word):
+            _declare(parsers[word], command)
+    return _carry_out(name, parse_command_line(parser, words, terminal), terminal)
 
 
 def run(
-    candidate: Candidate, words: Sequence[str], terminal: Terminal, others: Mapping[str, Candidate] | None = None
+    candidate: "Candidate", words: Sequence[str], terminal: Terminal, others: "Mapping[str, Candidate] | None" = None
 ) -> int:
     """Parse the remaining arguments as the plugin declares them, and run its command.
 
@@ -49,23 +63,60 @@ def run(
         ConfigError: its section, or the host's part of the configuration, cannot be used.
         HostError: an embedded server is needed and does not start.
     """
+    from host.loader.discovery import commands_of, load
+
     plugin = load(candidate, others)
     commands = {command.name: command for command in commands_of(plugin)}
     if not commands:
         terminal.problems([f"plugin {plugin.name!r} has no commands"])
         return Exit.USAGE
-    arguments = parse_command_line(parser_of(plugin, commands), words, terminal)
-    settings, problems = settings_from(arguments)
-    inventory = take_valid_inventory(settings, problems, only=[plugin.name])
-    configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
+    return _carry_out(plugin.name, parse_command_line(parser_of(plugin, commands), words, terminal), terminal)
+
+
+def parser_of(plugin: "LoadedPlugin", commands: "Mapping[str, Command | PlainCommand]") -> ArgumentParser:
+    """The parser of the plugin's commands.
+
+    Raises:
+        PluginError: a command cannot declare its arguments, for example because the host has one of its options.
+    """
+    parser, parsers = _parsers(plugin.name, plugin.info.summary, {each.name: each.help for each in commands.values()})
+    for name, command in commands.items():
+        try:
+            _declare(parsers[name], command)
+        except Exception as error:
+            raise plugin.error(f"the arguments of the command {name}", error) from error
+    return parser
+
+
+def _parsers(name: str, summary: str, helps: Mapping[str, str]) -> tuple[ArgumentParser, dict[str, ArgumentParser]]:
+    """The parser of `quartet NAME`, and that of each command, still without arguments."""
+    parser = ArgumentParser(prog=f"quartet {name}", description=summary, formatter_class=RawDescriptionHelpFormatter)
+    commands = parser.add_subparsers(title="commands", metavar="COMMAND", dest="command", required=True)
+    # Examples at the end of a help are to be copied, line by line.
+    return parser, {
+        command: commands.add_parser(command, help=text, description=text, formatter_class=RawDescriptionHelpFormatter)
+        for command, text in helps.items()
+    }
+
+
+def _declare(parser: ArgumentParser, command: "Command | PlainCommand") -> None:
+    if command.arguments is not None:
+        command.arguments(parser)
+    add_config_options(parser)
+    parser.set_defaults(quartet_command=command)
+
+
+def _carry_out(plugin: str, arguments: Namespace, terminal: Terminal) -> int:
     # Not `arguments.command`, which an option of the command may have replaced.
-    command: Command = arguments.quartet_command
-    _, config = inventory.configured[plugin.name]
-    with unwrap_single_error(), _hangup_terminates():
-        code = trio.run(_run_command, settings, plugin, config, command, arguments, terminal)
-    # The system keeps only the lowest byte of an exit code, which would turn 256 into a success.
-    is_lost = isinstance(code, int) and code != 0 and code % 256 == 0
-    return Exit.FAILURE if is_lost else code
+    command = arguments.quartet_command
+    with _hangup_terminates():
+        if isinstance(command, PlainCommand):
+            from host.commands import plain
+
+            return plain.run(plugin, command, arguments)
+        from host.commands import with_context
+
+        return with_context.run(plugin, command, arguments, terminal)
 
 
 @contextmanager
@@ -86,80 +137,3 @@ def _hangup_terminates() -> Iterator[None]:
     finally:
         if signal.getsignal(signal.SIGHUP) is terminate:
             signal.signal(signal.SIGHUP, signal.SIG_DFL)
-
-
-def parser_of(plugin: LoadedPlugin, commands: Mapping[str, Command]) -> ArgumentParser:
-    """The parser of the plugin's commands.
-
-    Raises:
-        PluginError: a command cannot declare its arguments, for example because the host has one of its options.
-    """
-    parser, parsers = plugin_parser(
-        plugin.name, plugin.info.summary, {each.name: each.help for each in commands.values()}
-    )
-    for name, command in commands.items():
-        try:
-            if command.arguments is not None:
-                command.arguments(parsers[name])
-            add_config_options(parsers[name])
-            parsers[name].set_defaults(quartet_command=command)
-        except Exception as error:
-            raise plugin.error(f"the arguments of the command {name}", error) from error
-    return parser
-
-
-async def _run_command(
-    settings: Settings, plugin: LoadedPlugin, config: Any, command: Command, arguments: Namespace, terminal: Terminal
-) -> int:
-    """Run one command in a context like that of a running plugin; its services close when it returns."""
-    services = plugin.services(config)
-    if command.services is not None:
-        services &= command.services
-    if "postgres" in services:
-        check_choice_of_postgres(settings, terminal)
-    data_dir = ensure_directory(settings.data.dir.absolute())
-    async with AsyncExitStack() as stack:
-        nursery = await stack.enter_async_context(trio.open_nursery())
-        stack.callback(nursery.cancel_scope.cancel, "the command has ended")
-        urls = {"postgres": settings.postgres.url.reveal(), "redis": settings.redis.url.reveal()}
-        if "postgres" in services and settings.postgres.url.is_embedded:
-            is_new = not has_database(data_dir)
-            # The host upgrades old data: that may take minutes, and this may be a matter of a moment.
-            urls["postgres"] = await _embedded(nursery, partial(run_embedded_postgres, upgrades=False), data_dir)
-            if is_new:
-                terminal.note(f"Using a new database, because there was none in {data_dir}")
-            await dump_before_command(urls["postgres"], settings, plugin)
-        if "redis" in services and settings.redis.url.is_embedded:
-            urls["redis"] = await _embedded(nursery, run_embedded_redis, data_dir)
-        lender = Lender.configured(settings, urls.__getitem__)
-        lent = await stack.enter_async_context(lender.lend(plugin, RunSettings(services=services)))
-        if lent.postgres is not None and plugin.info.migrations is not None:
-            watch_s = 0 if settings.postgres.url.is_embedded else WATCH_S
-            await migrate(lent.postgres, plugin.name, plugin.info.migrations, plugin.info.breaking_migrations, watch_s)
-            await apply_lasting_facts(lent.postgres, plugin.name, plugin.info.lasting_facts)
-        folder = ensure_private_directory(data_dir / plugin.name)
-        ctx = PluginContext(
-            name=plugin.name,
-            config=config,
-            log=structlog.get_logger(f"plugin.{plugin.name}"),
-            metrics=plugin_metrics(plugin.name, plugin.call("quartet_metrics"))[1],
-            data_dir=folder,
-            shared_dir=folder,
-            threads=trio.CapacityLimiter(RunSettings().threads_max),
-            draining=trio.Event(),
-            lent=lent,
-            open_host_client=partial(open_host_client, settings),
-        )
-        return await command.run(ctx, arguments)
-    raise AssertionError("the command was cancelled from within")
-
-
-async def _embedded(nursery: trio.Nursery, run_server: Callable[..., Awaitable[None]], data_dir: Path) -> str:
-    """The URL of an embedded server: that of the host which runs on this folder, else of one for the command alone."""
-    try:
-        endpoint: Endpoint = await nursery.start(run_server, data_dir)
-    except TakenByAnotherHost as taken:
-        if not taken.url:
-            raise
-        return taken.url
-    return endpoint.url

@@ -6,9 +6,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from host.base.errors import ConfigError
 from host.commands.terminal import Terminal
 
 if TYPE_CHECKING:
+    from host.config.essentials import Essentials
     from host.config.settings import Settings
 
 
@@ -71,3 +73,24 @@ def settings_from(
 
     path = find_config(arguments.config, os.environ)
     return read_settings(path, os.environ, [*(sets or []), *arguments.sets], secret_files)
+
+
+def essentials_from(arguments: Namespace, *plugins: str) -> "Essentials | Settings":
+    """The keys that small commands read. In doubt, the whole configuration is checked, with these plugins' sections.
+
+    Raises:
+        ConfigError: one of these keys or a `--set` is wrong.
+    """
+    from host.config.essentials import read_essentials
+    from host.config.sources import find_config
+
+    if essentials := read_essentials(find_config(arguments.config, os.environ), os.environ, arguments.sets):
+        return essentials
+    settings, problems = settings_from(arguments)
+    if plugins:
+        from host.loader.inventory import take_valid_inventory
+
+        take_valid_inventory(settings, problems, only=plugins)
+    elif problems:
+        raise ConfigError(problems)
+    return settings

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 import warnings
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Iterable
 from dataclasses import dataclass
 from importlib.util import find_spec
@@ -16,7 +16,7 @@ from host.base.errors import HostError, PluginError
 from host.commands import Exit
 from host.commands.dry_run import Offer, offer_of
 from host.commands.of_plugin import parser_of
-from host.commands.options import add_config_options, add_json_option, settings_from
+from host.commands.options import settings_from
 from host.commands.rehearsal import article_problems, migration_problems, not_callable, route_problems
 from host.commands.terminal import Style, Terminal
 from host.config.settings import Settings
@@ -25,8 +25,6 @@ from host.loader.inventory import Inventory, take_inventory
 from host.runtime.external_servers import users_of
 from host.runtime.served_folders import refuse_private_folders
 from host.services.migrations import ignored_files
-
-EXAMPLE = "quartet plugins list\nquartet plugins check weather\nquartet plugins install ./weather"
 
 _STYLES: dict[str, Style] = {"enabled": "green", "disabled": "dim", "broken": "red"}
 
@@ -41,42 +39,9 @@ class Step:
     is_note: bool = False
 
 
-def add_arguments(parser: ArgumentParser) -> None:
-    actions = parser.add_subparsers(title="actions", metavar="ACTION", required=True)
-    listing = actions.add_parser(
-        "list",
-        help="list all plugins, enabled or not",
-        description="List all plugins. Only the enabled ones are imported.",
-        epilog="example: quartet plugins list --json",
-    )
-    check = actions.add_parser(
-        "check",
-        help="check a plugin without starting it",
-        description="Import a plugin, enabled or not, check its configuration, and call each of its hooks once, with "
-        "warnings as errors. Its routes, templates and migration files are checked too. "
-        "Nothing is started and nothing is written.",
-        epilog="example: quartet plugins check weather",
-    )
-    check.add_argument("name", metavar="NAME", help="the plugin's name, as `quartet plugins list` shows it")
-    for parser_of_action, run_action in ((listing, _list), (check, _check)):
-        add_json_option(parser_of_action)
-        add_config_options(parser_of_action)
-        parser_of_action.set_defaults(action=run_action)
-    install = actions.add_parser(
-        "install",
-        help="install a plugin from the package index, a wheel or a folder",
-        description="Install a plugin with pip or uv into the environment of this command, and say how to enable it. "
-        "A folder is installed editable: changes to it count at the next start of the host. "
-        "A wheel replaces the installed code, even if it has the same version.",
-        epilog="example: quartet plugins install ./weather",
-    )
-    install.add_argument("source", metavar="NAME-OR-PATH", help="the name of a distribution, a wheel or a folder")
-    install.set_defaults(action=_install)
-
-
 def run(arguments: Namespace, terminal: Terminal) -> int:
-    code: int = arguments.action(arguments, terminal)
-    return code
+    action = {"list": _list, "check": _check, "install": _install}[arguments.action]
+    return action(arguments, terminal)
 
 
 def _install(arguments: Namespace, terminal: Terminal) -> int:

@@ -4,33 +4,16 @@ import os
 import re
 import signal
 import subprocess
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from typing import Final
 
 from host.commands import Exit
 from host.commands.database import Database, use_database, valid_settings
-from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
 from host.services.postgres.queries import Statement
 from host.services.postgres.session_needs import session_need
 
-EXAMPLE = 'quartet psql\nquartet psql -c "SELECT * FROM quartet.migrations"\nquartet psql -- --csv -f report.sql'
-
 _FORMAT_OPTION: Final = re.compile(r"-[AHXqtxz0]+|--(csv|html|expanded|no-align|no-psqlrc|quiet|tuples-only)")
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "-c",
-        "--command",
-        action="append",
-        default=[],
-        metavar="SQL",
-        dest="sql",
-        help="run this SQL and exit; if you repeat the option, the first error ends the command",
-    )
-    parser.add_argument("options", nargs="*", metavar="OPTION", help="options of psql, after --")
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

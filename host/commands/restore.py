@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from functools import partial
@@ -22,15 +22,12 @@ from host.base.errors import HostError
 from host.commands import Exit
 from host.commands.database import Database, use_database, valid_settings
 from host.commands.dump import dump_whole
-from host.commands.options import add_config_options
 from host.commands.portable_script import portable
 from host.commands.replaced_facts import NO_TIMEOUTS, Findings, find_facts, migrations_in, migrations_in_dump
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
-
-EXAMPLE = "quartet restore quartet.dump --replace\nquartet restore quartet.dump --moved"
 
 # The host's own schema, and one of each plugin.
 _SCHEMAS: Final = "SELECT DISTINCT plugin FROM quartet.migrations UNION SELECT 'quartet' ORDER BY 1"
@@ -47,22 +44,6 @@ _SESSIONS_END_S: Final = 2.0
 # Lines of `pg_restore --list`. Every site has this table, in which the host records its plugins' migrations.
 _OWN_TABLE: Final = re.compile(rb"^\d+; \d+ \d+ TABLE quartet migrations ", re.MULTILINE)
 _OWN_ROWS: Final = re.compile(rb"^\d+; \d+ \d+ TABLE DATA quartet migrations ", re.MULTILINE)
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("file", type=Path, help="a file that quartet dump or pg_dump -Fc wrote")
-    parser.add_argument(
-        "--replace",
-        action="store_true",
-        help="delete the plugins' data, and the tables that the dump has, after dumping them into the data folder",
-    )
-    parser.add_argument(
-        "--moved",
-        action="store_true",
-        help="the site has not run since the dump: carry nothing over, and go on with the same invoice numbers",
-    )
-    parser.add_argument("--yes", action="store_true", help="go on even if the replaced data cannot be saved or read")
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

@@ -1,24 +1,17 @@
 """`quartet routes`: list the routes the site would serve, by path."""
 
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Iterable, Iterator
 
 from host.base.errors import PluginError
 from host.commands import Exit
 from host.commands.dry_run import host_offer, offer_of
-from host.commands.options import add_config_options, add_json_option, settings_from
+from host.commands.options import settings_from
 from host.commands.terminal import Terminal
 from host.descriptors import Mount, Page
 from host.loader.inventory import take_valid_inventory
 
-EXAMPLE = "quartet routes\nquartet routes --json"
-
 Row = tuple[str, str, str, str]
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    add_json_option(parser)
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

@@ -2,7 +2,7 @@
 
 import os
 import signal
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -12,7 +12,7 @@ import trio
 
 from host.base.errors import ConfigError, HostError
 from host.commands import Exit
-from host.commands.options import add_config_options, settings_from
+from host.commands.options import settings_from
 from host.commands.start_lines import start_lines
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
@@ -21,30 +21,6 @@ from host.loader.inventory import take_inventory
 from host.services.logs import configure_logging
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
-
-EXAMPLE = "quartet run\nquartet run --reload\nquartet run --config production.toml --set log.format=json"
-_DESCRIPTION = """\
-Run the host with the enabled plugins, until Ctrl-C or SIGTERM. The host then finishes its running requests.
-Closing the terminal also stops the host, unless you start it with nohup or setsid.
-
-SIGHUP reloads the configuration. SIGUSR1 opens new crash logs. With several workers, SIGUSR2 replaces the workers.
-
---reload is for developing a plugin. It restarts the host whenever you save the configuration, the file of a plugin,
-or a .py, .sql, .html, .js or .css file of a plugin that is installed in editable mode. The embedded servers keep
-running, and requests wait. In this mode the host has one worker, and runs no proofs at its start.
-If it misses saves in a container's shared folder, set WATCHFILES_FORCE_POLLING=1.
-"""
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.description = _DESCRIPTION
-    parser.add_argument("--reload", action="store_true", help="restart when a plugin or the configuration is saved")
-    parser.add_argument("--strict-plugins", action="store_true", help="exit when any enabled plugin fails")
-    parser.add_argument("--log-format", choices=["auto", "console", "json"], help="the same as --set log.format=…")
-    loudness = parser.add_mutually_exclusive_group()
-    loudness.add_argument("-v", "--verbose", action="store_true", help="the same as --set log.level=debug")
-    loudness.add_argument("-q", "--quiet", action="store_true", help="the same as --set log.level=warning")
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

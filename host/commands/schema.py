@@ -1,20 +1,13 @@
 """`quartet schema`: the JSON Schema of config.toml, or every key of it as a page."""
 
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 
 from host.commands import Exit
-from host.commands.options import add_config_options, settings_from
+from host.commands.options import settings_from
 from host.commands.terminal import Terminal
 from host.config.loading import json_schema
 from host.config.tables import markdown
 from host.loader.inventory import take_inventory
-
-EXAMPLE = "quartet schema > config.schema.json\nquartet schema --markdown > keys.md"
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--markdown", action="store_true", help="print Markdown tables of all keys instead")
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

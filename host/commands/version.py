@@ -1,21 +1,14 @@
 """`quartet version`: prints the versions of Quartet and its dependencies."""
 
 import platform
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from importlib.metadata import PackageNotFoundError, version
 
 from host.api import API_VERSION
 from host.base.results import aligned
-from host.commands.options import add_json_option
 from host.commands.terminal import Terminal
 
-EXAMPLE = "quartet version\nquartet version --json"
-
 _PACKAGES = ("trio", "hypercorn", "quart", "quart-trio", "psycopg", "redis", "httpx", "pydantic", "pluggy")
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    add_json_option(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

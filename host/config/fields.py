@@ -15,7 +15,9 @@ from pydantic import (
     WrapSerializer,
 )
 
-from host.base.units import Duration, Size, unusable
+from host.base.units import Duration, Size
+from host.base.unusable import unusable
+from host.config.sources import expanded_path
 from host.http.guards.forwarded import UNIX
 from host.http.server.engine import ENGINES
 from host.path_prefix.app import FORWARDED
@@ -37,8 +39,7 @@ def _to_path(value: object) -> Path:
         return value
     if isinstance(value, str) and value and "\0" not in value:
         _encoded(value)
-        # Releases up to 0.2.0 took "~" as the name of a folder, and data may lie there.
-        return Path(value if os.path.lexists(value) else os.path.expanduser(value))
+        return expanded_path(value)
     raise unusable("a path")
 
 

@@ -22,8 +22,9 @@ from pydantic import (
 )
 
 from host.base.cpu_cores import usable_cores
-from host.base.secret import Secret, ServiceUrl
-from host.base.units import Duration, unusable
+from host.base.secret import UNGUESSABLE_CHARS, Secret, ServiceUrl
+from host.base.units import Duration
+from host.base.unusable import unusable
 from host.config.fields import (
     Bytes,
     Count,
@@ -47,7 +48,6 @@ from host.config.fields import (
 from host.config.sources import RawConfig
 from host.descriptors import RateLimit
 from host.http.guards.access_log import AccessMode
-from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.guards.forwarded import ForwardedHeader
 from host.http.guards.rate_limits import SITE_LIMIT, RateLimits
 from host.http.server.certificates import TLS

@@ -17,7 +17,6 @@ from typing import Any, Final
 from host.base.errors import ConfigError, HostError
 from host.base.remarks import Source
 from host.base.text_files import decode_text
-from host.config.toml_text import dotted
 
 ENV_PREFIX: Final = "QUARTET__"
 # How the place of a value is told when it came from the environment; the name of the variable follows.
@@ -106,9 +105,9 @@ class RawConfig:
         for depth, key in enumerate(keys[:-1]):
             inner = table.setdefault(key, {})
             if not isinstance(inner, dict):
-                above = dotted(keys[: depth + 1])
+                above = _dotted(keys[: depth + 1])
                 self.problems.append(
-                    f"{dotted(keys)} ({source}): expected {above} to be a table, found a value "
+                    f"{_dotted(keys)} ({source}): expected {above} to be a table, found a value "
                     f"({self.source(keys[: depth + 1])})"
                 )
                 return
@@ -120,8 +119,8 @@ class RawConfig:
                     self.put((*keys, key), member, source)
                 return
             if old and not value:
-                removed = ", ".join(dotted([key]) for key in old)
-                self.notes.append(f"{dotted(keys)} ({source}): this empty table removes {removed}")
+                removed = ", ".join(_dotted([key]) for key in old)
+                self.notes.append(f"{_dotted(keys)} ({source}): this empty table removes {removed}")
         table[keys[-1]] = value
         for inside in [known for known in self.sources if known[: len(keys)] == keys]:
             del self.sources[inside]
@@ -145,6 +144,12 @@ def find_config(explicit: Path | None, env: Mapping[str, str]) -> Path:
     here = Path(CONFIG_NAME)
     # A broken link or a folder was meant to be the file, so reading it must fail.
     return here if os.path.lexists(here) else shipped_config()
+
+
+def expanded_path(text: str) -> Path:
+    """A path of the configuration, in which "~" is the home folder."""
+    # Releases up to 0.2.0 took "~" as the name of a folder, and data may lie there.
+    return Path(text if os.path.lexists(text) else os.path.expanduser(text))
 
 
 def shipped_config() -> Path:
@@ -180,6 +185,12 @@ def read_sources(path: Path | None, env: Mapping[str, str], sets: Sequence[str])
     return raw
 
 
+def _dotted(keys: Sequence[str]) -> str:
+    from host.config.toml_text import dotted  # Only messages need its library.
+
+    return dotted(keys)
+
+
 def variable_parts(name: str) -> list[str]:
     """The parts of an environment variable's name, in lower case: one for each key."""
     return name.removeprefix(ENV_PREFIX).lower().split("__")
@@ -202,7 +213,7 @@ def _put_variable(raw: RawConfig, name: str, text: str) -> None:
         elif len(alike) == 1:
             keys.append(alike[0])
         else:
-            named = " and ".join(dotted([*keys, key]) for key in alike)
+            named = " and ".join(_dotted([*keys, key]) for key in alike)
             raw.problems.append(f"{source}: expected one key, found {named} — use --set instead")
             return
         table = existing.get(keys[-1])

@@ -30,13 +30,11 @@ from host.api import API_VERSION
 from host.base.crashes import crash_in, message_of
 from host.base.errors import PluginError
 from host.base.lazy import HOOK_PREFIX
+from host.base.plain_commands import PlainCommand
 from host.base.single_file import name_files
 from host.descriptors import Command, PluginInfo, Service
+from host.loader import BUILT_IN_FOLDER, BUILT_IN_PACKAGE
 from host.loader.extension_checks import mistake_in
-
-BUILT_IN_FOLDER = Path(__file__).parents[2] / "plugins"
-BUILT_IN_PACKAGE = __package__.rpartition("host")[0] + "plugins"
-"""`plugins` in a checkout, `quartet.plugins` in an installed distribution."""
 
 ENTRY_POINT_GROUP = "quartet.plugins"
 HOST_DISTRIBUTION = "quartet-host"
@@ -334,9 +332,9 @@ def runs_in_one(plugins: Sequence[LoadedPlugin]) -> set[str]:
     return single
 
 
-def commands_of(plugin: LoadedPlugin) -> list[Command]:
+def commands_of(plugin: LoadedPlugin) -> list[Command | PlainCommand]:
     """The subcommands that the plugin adds to the command line."""
-    commands: list[Command] = plugin.call("quartet_commands")
+    commands: list[Command | PlainCommand] = plugin.call("quartet_commands")
     return commands
 
 

@@ -12,6 +12,7 @@ import structlog
 import trio
 
 from host.base.errors import PluginError
+from host.base.plain_commands import PlainCommand
 from host.cards import Card
 from host.context import Lent, PluginContext
 from host.descriptors import Command, HealthCheck, Metric, Mount, Page, Task
@@ -42,7 +43,7 @@ class Offer:
     routes: list[Mount | Page]
     tasks: list[Task]
     checks: list[HealthCheck]
-    commands: list[Command]
+    commands: list[Command | PlainCommand]
     card: Card | None
     service: Any
     extensions: dict[str, Any] = field(default_factory=dict)

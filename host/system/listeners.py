@@ -6,11 +6,11 @@ from collections.abc import Sequence
 
 import structlog
 
+from host.base.secret import UNGUESSABLE_CHARS
 from host.config.settings import ServerSettings, Settings
 from host.descriptors import ASGIApp
 from host.http.dispatcher import Dispatcher
 from host.http.guards.access_log import AccessLog
-from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.guards.forwarded import TrustedProxies
 from host.http.guards.security import Policy
 from host.http.open_requests import OpenRequests

@@ -1,7 +1,6 @@
 """The hooks of FrontRow. Importing them imports its whole server side."""
 
-from collections.abc import AsyncIterator, Iterable
-from contextlib import asynccontextmanager
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -20,13 +19,11 @@ from host.api import (
     PluginInfo,
     RealUse,
     RedisRights,
-    Router,
     Task,
     hookimpl,
     mount_app,
     operations_of,
 )
-from plugins.frontrow.accounts import commands as account_commands
 from plugins.frontrow.accounts.belongings import UsedAccounts
 from plugins.frontrow.door import routes as door_routes
 from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX
@@ -34,10 +31,8 @@ from plugins.frontrow.extension import FrontRow, Hooks
 from plugins.frontrow.figures import routes as figure_routes
 from plugins.frontrow.metrics import metrics
 from plugins.frontrow.office import audit_routes, invoice_routes, operator_routes
-from plugins.frontrow.office import commands as office_commands
 from plugins.frontrow.office.app import app as office_app
 from plugins.frontrow.office.attention import AREAS
-from plugins.frontrow.office.service import Office
 from plugins.frontrow.orders import routes as order_routes
 from plugins.frontrow.orders.stripe import webhooks as stripe_webhooks
 from plugins.frontrow.outbox import webhook_routes
@@ -46,13 +41,11 @@ from plugins.frontrow.pages import BUYERS_PATHS, SalePages
 from plugins.frontrow.restoring import LASTING_FACTS
 from plugins.frontrow.review import review_settings
 from plugins.frontrow.sale import booking_routes, event_routes, shop_routes, waiting_room_routes
-from plugins.frontrow.service import Plugin, open_front_row
+from plugins.frontrow.service import Plugin
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.shared_service import SharedFrontRow
-from plugins.frontrow.stampede import commands as stampede_commands
 from plugins.frontrow.stampede import run_routes
 from plugins.frontrow.stampede.chaos import routes as chaos_routes
-from plugins.frontrow.stampede.service import Stampedes
 from plugins.frontrow.stampede.strategies import routes as comparison_routes
 from plugins.frontrow.tickets import routes as ticket_routes
 from plugins.frontrow.tickets.lost_tickets import LostTickets
@@ -262,18 +255,6 @@ def quartet_card(ctx: PluginContext, state: Plugin) -> Card:
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
     """`quartet frontrow stampede`, `compare` and `controls`, and those of operators."""
-    yield from stampede_commands.commands(_open_stampedes)
-    yield from office_commands.commands(_open_office)
-    yield from account_commands.commands()
+    from plugins.frontrow.command_line import COMMANDS  # only the command line needs them
 
-
-@asynccontextmanager
-async def _open_stampedes(ctx: PluginContext) -> AsyncIterator[Stampedes]:
-    async with open_front_row(ctx, Router()) as front_row:
-        yield front_row.stampede
-
-
-@asynccontextmanager
-async def _open_office(ctx: PluginContext) -> AsyncIterator[Office]:
-    async with open_front_row(ctx, Router()) as front_row:
-        yield front_row.office
+    return COMMANDS

@@ -14,6 +14,7 @@ from host.api import (
     Metric,
     Mount,
     Page,
+    PlainCommand,
     PluginContext,
     PluginInfo,
     RateLimit,
@@ -240,7 +241,7 @@ def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
 
 
 @hookimpl
-def quartet_commands() -> Iterable[Command]:
+def quartet_commands() -> Iterable[Command | PlainCommand]:
     """`quartet gateway keys`, `teams`, `spend`, `erase`, `prices`, `alerts` and the imports from LiteLLM and Redis."""
     from plugins.gateway.admin.commands import ALERTS, ERASE, KEYS, PRICES, SPEND, TEAMS
     from plugins.gateway.admin.import_commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS

@@ -6,11 +6,7 @@ from argparse import ArgumentParser, Namespace
 from pathlib import Path
 from typing import Any, Final
 
-import trio
-
-from host.api import Command, HostError, PluginContext, print_result
-from plugins.liveboard.certificates import CertificateError, verify
-from plugins.liveboard.simulation.soak import play, soak_page, summed
+from host.api import HostError, PlainCommand, PlainContext, print_result
 
 STEP_SEEDS: Final = 250
 
@@ -26,18 +22,20 @@ def _soak_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet liveboard soak --seeds 500 --seed 42"
 
 
-async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
+def _soak(ctx: PlainContext, arguments: Namespace) -> int:
     """Run the network simulation for each seed and print the results. Exit 0 if all converged, else 1."""
+    from plugins.liveboard.simulation.soak import play, soak_page, summed
+
     if arguments.seeds < 1:
         raise HostError("--seeds must be at least 1")
     report: Path | None = arguments.report
-    if report is not None and not await trio.Path(report.parent).is_dir():
+    if report is not None and not report.parent.is_dir():
         raise HostError(f"cannot write {report}: the folder {report.parent} does not exist")
     last = arguments.seed + arguments.seeds
     parts: list[dict[str, Any]] = []
     for first in range(arguments.seed, last, STEP_SEEDS):
         count = min(STEP_SEEDS, last - first)
-        parts.append(await trio.to_thread.run_sync(play, first, count, limiter=ctx.threads, abandon_on_cancel=True))
+        parts.append(play(first, count))
         broken = sum(part["seeds"] - part["converged"] for part in parts)
         sys.stderr.write(f"\r{first + count - arguments.seed:,} of {arguments.seeds:,} seeds, {broken} broken ")
         sys.stderr.flush()
@@ -46,7 +44,7 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     print_result(result)
     if report is not None:
         try:
-            await trio.Path(report).write_text(soak_page(result))
+            report.write_text(soak_page(result))
         except OSError as error:
             raise HostError(f"cannot write {report}: {error.strerror}") from None
     return 1 if result["faults"] else 0
@@ -62,10 +60,12 @@ def _verify_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet liveboard verify board.json"
 
 
-async def _verify(ctx: PluginContext, arguments: Namespace) -> int:
+def _verify(ctx: PlainContext, arguments: Namespace) -> int:
     """Recompute a certificate from its operations and check its signature. Exit code 0 when all of it holds, else 1."""
+    from plugins.liveboard.certificates import CertificateError, verify
+
     try:
-        found = verify(json.loads(await trio.Path(arguments.file).read_bytes()), arguments.key)
+        found = verify(json.loads(arguments.file.read_bytes()), arguments.key)
     except OSError as error:
         raise HostError(f"cannot read {arguments.file}: {error.strerror}") from None
     except (CertificateError, ValueError, RecursionError) as error:
@@ -75,7 +75,6 @@ async def _verify(ctx: PluginContext, arguments: Namespace) -> int:
     return 0
 
 
-SOAK: Final = Command("soak", "Run the network simulation for many seeds.", _soak, _soak_arguments, frozenset())
-VERIFY: Final = Command(
-    "verify", "Check a board's certificate without its server.", _verify, _verify_arguments, frozenset()
-)
+SOAK: Final = PlainCommand("soak", "Run the network simulation for many seeds.", _soak, _soak_arguments)
+VERIFY: Final = PlainCommand("verify", "Check a board's certificate without its server.", _verify, _verify_arguments)
+COMMANDS: Final = (SOAK, VERIFY)

@@ -8,11 +8,11 @@ from host.api import (
     Article,
     Belongings,
     Card,
-    Command,
     HealthCheck,
     Metric,
     Mount,
     Page,
+    PlainCommand,
     PluginContext,
     PluginInfo,
     RedisRights,
@@ -202,7 +202,7 @@ def quartet_card(ctx: PluginContext, state: Liveboard) -> Card:
 
 
 @hookimpl
-def quartet_commands() -> Iterable[Command]:
+def quartet_commands() -> Iterable[PlainCommand]:
     """`quartet liveboard soak` and `quartet liveboard verify`."""
     yield commands.SOAK
     yield commands.VERIFY

@@ -5,14 +5,11 @@ import platform
 import sys
 import time
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
-from collections.abc import Iterator
 from itertools import chain
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
-import trio
-
-from host.api import Command, PluginContext, print_result
+from host.api import PlainCommand, PlainContext, print_result
 from plugins.raft.process.command import positive
 from plugins.raft.sim import reports
 from plugins.raft.sim.days import LATER, plan_of
@@ -26,7 +23,6 @@ from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.wide.days import slow_plan_of
 from plugins.raft.sim.world import World
 
-T = TypeVar("T")
 RULE_SEEDS_MAX: Final = 10_000
 """Seeds that `rules` tries for each rule before it says that none was found."""
 
@@ -66,10 +62,10 @@ def _writable(text: str) -> Path:
     return file
 
 
-async def _write_report(file: Path, text: str) -> bool:
+def _write_report(file: Path, text: str) -> bool:
     """Returns False after it has printed an error."""
     try:
-        await trio.Path(file).write_text(text)
+        file.write_text(text)
     except OSError as error:
         sys.stderr.write(f"{file} was not written: {error.strerror or error}\n")
         return False
@@ -112,15 +108,6 @@ def _outcome_document(outcome: Outcome) -> dict[str, Any]:
     return {**outcome._asdict(), "exercised": dict(outcome.exercised)}
 
 
-async def _each(steps: Iterator[T]) -> T:
-    """Go through all steps and return the last; other tasks, and Ctrl-C, get their turn in between."""
-    last = next(steps)
-    while (step := next(steps, None)) is not None:
-        last = step
-        await trio.lowlevel.checkpoint()
-    return last
-
-
 # --- sim
 
 
@@ -157,7 +144,7 @@ def _run_steps(world: World, steps_max: int | None, *, trace: bool) -> Outcome:
     return world.outcome(name, detail)
 
 
-async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
+def _sim(ctx: PlainContext, arguments: Namespace) -> int:
     """Run one plan and print the result. Exit code 0 if no guarantee was violated, else 1."""
     if _refuses_rule(arguments):
         return 2
@@ -173,7 +160,7 @@ async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
     return 1 if outcome.violation else 0
 
 
-SIM: Final = Command("sim", "Run one simulated group, from a seed or a link.", _sim, _sim_arguments)
+SIM: Final = PlainCommand("sim", "Run one simulated group, from a seed or a link.", _sim, _sim_arguments)
 
 
 # --- soak
@@ -193,7 +180,7 @@ def _soak_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet raft soak --seeds 10000 --report soak.md"
 
 
-async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
+def _soak(ctx: PlainContext, arguments: Namespace) -> int:
     """Run many seeds and print the sum. Exit code 0 when every promise was kept in each, else 1."""
     started, total = time.process_time(), Total()
     has_spec = not arguments.no_spec
@@ -203,17 +190,16 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
         total = total.plus(plan, outcome)
         if outcome.violation:
             sys.stderr.write(f"{encode_link(plan)}: {outcome.violation}: {outcome.detail}\n")
-        await trio.lowlevel.checkpoint()
     run = reports.SoakRun(
         arguments.first, arguments.seeds, total, time.process_time() - started, has_spec, platform.python_version()
     )
     print_result(reports.soak_document(run))
-    if arguments.report is not None and not await _write_report(arguments.report, reports.soak_page(run)):
+    if arguments.report is not None and not _write_report(arguments.report, reports.soak_page(run)):
         return 1
     return 1 if total.failures else 0
 
 
-SOAK: Final = Command("soak", "Simulate many seeds and report violations.", _soak, _soak_arguments)
+SOAK: Final = PlainCommand("soak", "Simulate many seeds and report violations.", _soak, _soak_arguments)
 
 
 # --- shrink
@@ -226,7 +212,7 @@ def _shrink_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet raft shrink --seed 30 --rule term-and-vote-persisted"
 
 
-async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
+def _shrink(ctx: PlainContext, arguments: Namespace) -> int:
     """Shorten a failing run; prints it with its link. Exit code 2 when it breaks none."""
     if _refuses_rule(arguments):
         return 2
@@ -243,7 +229,7 @@ async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
     return 0
 
 
-SHRINK: Final = Command("shrink", "Shorten a failing run.", _shrink, _shrink_arguments)
+SHRINK: Final = PlainCommand("shrink", "Shorten a failing run.", _shrink, _shrink_arguments)
 
 
 # --- rules
@@ -258,25 +244,27 @@ def _rules_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet raft rules --write rules.md"
 
 
-async def _rules(ctx: PluginContext, arguments: Namespace) -> int:
+def _rules(ctx: PlainContext, arguments: Namespace) -> int:
     """Take each rule out and count the seeds until a promise breaks. Exit code 1 when some absence goes unnoticed."""
     rows: list[tuple[Found, Found]] = []
     for rule in RULES:
         if arguments.rule not in ("", rule.name):
             continue
-        promise = await _each(search(rule, max(1, arguments.seeds_max), spec=False))
-        spec = await _each(search(rule, max(1, arguments.seeds_max), spec=True))
+        *_, promise = search(rule, max(1, arguments.seeds_max), spec=False)
+        *_, spec = search(rule, max(1, arguments.seeds_max), spec=True)
         rows.append((promise, spec))
         sys.stderr.write(reports.rule_line(promise, spec) + "\n")
     print_result({"rules": [reports.rule_document(*row) for row in rows]})
     if arguments.write is not None:
         page = reports.rules_page(rows, arguments.seeds_max)
-        if not await _write_report(arguments.write, page):
+        if not _write_report(arguments.write, page):
             return 1
     return 0 if all(promise.seeds for promise, _ in rows) else 1
 
 
-RULES_COMMAND: Final = Command("rules", "Take each rule of Raft out and see what catches it.", _rules, _rules_arguments)
+RULES_COMMAND: Final = PlainCommand(
+    "rules", "Take each rule of Raft out and see what catches it.", _rules, _rules_arguments
+)
 
 # --- replay
 
@@ -285,14 +273,14 @@ def _replay_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="a recording that was downloaded from the lab")
 
 
-async def _replay(ctx: PluginContext, arguments: Namespace) -> int:
+def _replay(ctx: PlainContext, arguments: Namespace) -> int:
     """Replay a recording and print what happened. Exit code 0 when it came to its own hash and kept every promise."""
     from plugins.raft.lab.recording.recording import decode_recording
     from plugins.raft.lab.recording.replay_documents import replay_document
     from plugins.raft.lab.recording.serialization import NotFrozen  # only this command needs the lab
 
     try:
-        document = replay_document(decode_recording(await trio.Path(arguments.file).read_bytes()))
+        document = replay_document(decode_recording(arguments.file.read_bytes()))
     except (OSError, NotFrozen) as error:
         sys.stderr.write(f"{arguments.file} cannot be replayed: {error}\n")
         return 2
@@ -303,6 +291,6 @@ async def _replay(ctx: PluginContext, arguments: Namespace) -> int:
     return 0 if document["verified"] and document["checks"]["verdict"] == "holds" else 1
 
 
-REPLAY: Final = Command("replay", "Replay a recording of the lab from its file.", _replay, _replay_arguments)
+REPLAY: Final = PlainCommand("replay", "Replay a recording of the lab from its file.", _replay, _replay_arguments)
 
 COMMANDS: Final = (SIM, SOAK, SHRINK, RULES_COMMAND, REPLAY)

@@ -7,11 +7,11 @@ from typing import Final
 from host.api import (
     Article,
     Card,
-    Command,
     HealthCheck,
     Metric,
     Mount,
     Page,
+    PlainCommand,
     PluginContext,
     PluginInfo,
     RealUse,
@@ -139,7 +139,7 @@ def quartet_card(ctx: PluginContext, state: RaftLab) -> Card:
 
 
 @hookimpl
-def quartet_commands() -> Iterable[Command]:
+def quartet_commands() -> Iterable[PlainCommand]:
     """`quartet raft node` and its tools, `lab`, and the simulation: `sim`, `soak`, `shrink`, `rules`."""
     from plugins.raft import commands, lab_commands  # only the command line needs them
     from plugins.raft.process import backup_commands, member_commands

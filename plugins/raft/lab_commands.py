@@ -3,14 +3,12 @@
 import json
 import os
 import sys
+import time
 from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, BooleanOptionalAction, Namespace
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-import httpx
-import trio
-
-from host.api import Command, PluginContext, open_client, print_result
+from host.api import BlockingClient, NoAnswer, PlainCommand, PlainContext, print_result
 from plugins.raft.process.command import server_url_of
 
 API: Final = "/api/raft"
@@ -209,26 +207,16 @@ def _branch(given: Namespace) -> dict[str, Any]:
     return {"step": given.step, "seed": given.seed, "ms": given.ms, "actions": given.do}
 
 
-async def _lab(ctx: PluginContext, given: Namespace) -> int:
+def _lab(ctx: PlainContext, given: Namespace) -> int:
     """Ask, and print the answer. Exit code 1 when the lab refuses, or nothing answers."""
-    options: dict[str, Any] = {"headers": {"authorization": f"Bearer {given.token}"}} if given.token else {}
-    client = open_client(base_url=given.url, **options) if given.url else ctx.open_host_client(**options)
+    client = ctx.host_client(given.url, given.token)
     try:
-        async with client:
-            if given.order == "rules":
-                await _fill_in_rules(client, given)
-            wish: _Request = given.build(given)
-            answer = await client.request(wish.method, wish.path, json=wish.body)
-            if answer.is_success and getattr(given, "wait", False):
-                answer = await _scenario(client)
-    except httpx.HTTPStatusError as error:
-        answer = error.response
-    except (httpx.TransportError, httpx.InvalidURL) as error:
+        status, document = _carry_out(client, given)
+    except NoAnswer as error:
         sys.stderr.write(f"nothing answers at {client.base_url}: {error} — start `quartet run`, or set --url\n")
         return 1
-    document = answer.json() if "json" in answer.headers.get("content-type", "") else {"detail": answer.text[:200]}
-    if not answer.is_success:
-        sys.stderr.write(f"{document.get('detail', answer.reason_phrase)}\n")
+    if status >= 300:
+        sys.stderr.write(f"{document.get('detail', status)}\n")
         return 1
     if given.order == "branch":
         # Its frames are for a page.
@@ -242,27 +230,40 @@ async def _lab(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-async def _fill_in_rules(client: httpx.AsyncClient, given: Namespace) -> None:
-    """Give each rule that the command does not name its present value, or its usual one if it names none."""
+def _carry_out(client: BlockingClient, given: Namespace) -> tuple[int, Any]:
+    """The status and the document of the last answer."""
+    if given.order == "rules" and (refusal := _fill_in_rules(client, given)):
+        return refusal
+    status, document = client.ask(*given.build(given))
+    if status < 300 and getattr(given, "wait", False):
+        return _scenario(client)
+    return status, document
+
+
+def _fill_in_rules(client: BlockingClient, given: Namespace) -> tuple[int, Any] | None:
+    """Give each unnamed rule its present value, or its usual one if the command names none. Returns any refusal."""
     unnamed = [name for name in _USUAL_RULES if getattr(given, name) is None]
     values = _USUAL_RULES
     if len(unnamed) < len(_USUAL_RULES):
-        answer = await client.get(f"{API}/state")
-        values = answer.raise_for_status().json()["cluster"]
+        status, state = client.ask("GET", f"{API}/state")
+        if status >= 300:
+            return status, state
+        values = state["cluster"]
     for name in unnamed:
         setattr(given, name, values[name])
+    return None
 
 
-async def _scenario(client: httpx.AsyncClient) -> httpx.Response:
+def _scenario(client: BlockingClient) -> tuple[int, Any]:
     """The state, once the topology that is played has its measure."""
-    with trio.move_on_after(SCENARIO_TIMEOUT_S):
-        while True:
-            answer = await client.get(f"{API}/state")
-            scenario = answer.json()["scenario"] if answer.is_success else None
-            if scenario is None or scenario["done"]:
-                return answer
-            await trio.sleep(0.25)
-    return await client.get(f"{API}/state")
+    deadline = time.monotonic() + SCENARIO_TIMEOUT_S
+    while True:
+        status, state = client.ask("GET", f"{API}/state")
+        scenario = state["scenario"] if status < 300 else None
+        if scenario is None or scenario["done"] or time.monotonic() > deadline:
+            return status, state
+        time.sleep(0.25)
 
 
-LAB: Final = Command("lab", "Break, mend and use the lab of a running host.", _lab, _arguments)
+LAB: Final = PlainCommand("lab", "Break, mend and use the lab of a running host.", _lab, _arguments)
+COMMANDS: Final = (LAB,)

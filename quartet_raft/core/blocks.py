@@ -32,6 +32,35 @@ class Blocks:
         self._orders: dict[bytes, list[bytes]] = {}
         """By lower limit, the sorted keys of the blocks that `page` has read."""
 
+    @classmethod
+    def of_names(cls, names: list[bytes], block_max: int = 0) -> "Blocks":
+        """A map of these keys to b"". It sorts the list."""
+        blocks = cls(block_max)
+        names.sort()
+        step = max(1, blocks._block_max // 2)
+        for at in range(0, len(names), step):
+            blocks._append(names[at], dict.fromkeys(names[at : at + step], b""))
+        return blocks
+
+    def extend(self, block: Block) -> None:
+        """Set these keys. That is quick if they are higher than all others, and the map then owns `block`."""
+        last = self._blocks[-1]
+        if not block or len(block) > self._block_max or min(block) <= max(last, default=self._firsts[-1]):
+            for key, value in block.items():
+                self.put(key, value)
+        elif len(last) + len(block) <= self._block_max // 2:
+            self._own(-1).update(block)
+            self._orders.pop(self._firsts[-1], None)
+            self._size += len(block)
+        else:
+            self._append(min(block), block)
+
+    def _append(self, first: bytes, block: Block) -> None:
+        self._blocks.append(block)
+        self._firsts.append(first)
+        self._epochs.append(self._epoch)
+        self._size += len(block)
+
     def __len__(self) -> int:
         return self._size
 

@@ -7,11 +7,13 @@ Which sessions expire is decided by the log alone: the least recently used, once
 
 import struct
 from collections.abc import Callable, Iterator
-from typing import Final, Protocol
+from contextlib import suppress
+from typing import Any, Final, NamedTuple, Protocol, cast, runtime_checkable
 
 from quartet_raft.core.messages import COMMAND, Entry
 
 _COMMAND: Final = struct.Struct("<qq")
+_START: Final = struct.Struct("<qI")
 _ITEM: Final = struct.Struct("<qqI")
 _VERSION: Final = b"version"
 _VERSION_CLIENT: Final = -1
@@ -53,6 +55,59 @@ class Machine(Protocol):
     def restore(self, data: bytes) -> None:
         """Restore the state from a snapshot; b"" is the initial state."""
         ...
+
+
+@runtime_checkable
+class LoadingMachine(Protocol):
+    """The store, which reads a snapshot in parts. A loader has the method `add(part)`."""
+
+    def open_loader(self) -> Any: ...
+
+    def restore_loaded(self, loader: Any) -> None: ...
+
+
+class _Head(NamedTuple):
+    """The part of a snapshot before the machine's."""
+
+    applied_index: int
+    clients: dict[int, tuple[int, bytes]]
+    size: int
+
+
+def _read_head(data: bytes) -> _Head:
+    """Raises ValueError if the data end within the head."""
+    clients = {}
+    at = _START.size
+    with suppress(struct.error):
+        applied_index, count = _START.unpack_from(data)
+        for _ in range(count):
+            client, sequence, size = _ITEM.unpack_from(data, at)
+            at += _ITEM.size
+            clients[client] = (sequence, bytes(data[at : at + size]))
+            at += size
+        if at <= len(data):
+            return _Head(applied_index, clients, at)
+    raise ValueError("a snapshot of sessions is cut short")
+
+
+class SessionsLoader:
+    """Takes the parts of a snapshot in order. It keeps the head, and passes the rest to the machine's loader."""
+
+    def __init__(self, of_machine: Any) -> None:
+        self.of_machine = of_machine
+        self.head: _Head | None = None
+        self.start = b""
+        """The parts so far, while they hold no whole head."""
+
+    def add(self, part: bytes) -> None:
+        if self.head is None:
+            self.start += part
+            try:
+                self.head = _read_head(self.start)
+            except ValueError:
+                return
+            part, self.start = self.start[self.head.size :], b""
+        self.of_machine.add(part)
 
 
 def register_command() -> bytes:
@@ -154,38 +209,43 @@ class Sessions:
             clients = {_RECEIPTS_CLIENT: (0, receipts)} | clients
         if annex or self.group_version > 1:
             clients = {_VERSION_CLIENT: (self.group_version, annex)} | clients
-        parts = [struct.pack("<qI", self.applied_index, len(clients))]
+        parts = [_START.pack(self.applied_index, len(clients))]
         for client, (sequence, result) in clients.items():
             parts += [_ITEM.pack(client, sequence, len(result)), result]
         return b"".join(parts)
 
     def restore(self, data: bytes) -> None:
         """Restore from a snapshot; b"" is a new group's empty state. Raises ValueError if it is corrupt."""
-        clients: dict[int, tuple[int, bytes]] = {}
         if not data:
-            self.applied_index, self.clients = 0, clients
+            self.applied_index, self.clients = 0, {}
             self._restore_receipts(b"")
             self._require_version(1)
             self._restore_machine(b"")
             return
-        if len(data) < 12:
-            raise ValueError("a snapshot of sessions is cut short")
-        applied_index, count = struct.unpack_from("<qI", data)
-        at = 12
-        for _ in range(count):
-            if at + _ITEM.size > len(data):
-                raise ValueError("a snapshot of sessions is cut short")
-            client, sequence, size = _ITEM.unpack_from(data, at)
-            at += _ITEM.size
-            clients[client] = (sequence, bytes(data[at : at + size]))
-            at += size
+        head = _read_head(data)
+        self._restore_with(head, lambda: self._restore_machine(data[head.size :]))
+
+    def open_loader(self) -> "SessionsLoader | None":
+        """Takes a snapshot in parts for `restore_loaded`, and changes nothing. None if the machine cannot do that."""
+        machine = self.machine
+        return SessionsLoader(machine.open_loader()) if isinstance(machine, LoadingMachine) else None
+
+    def restore_loaded(self, loader: "SessionsLoader") -> None:
+        """Like `restore`, with the parts that the loader has taken."""
+        if loader.head is None:
+            self.restore(loader.start)
+        else:
+            self._restore_with(loader.head, lambda: self._restore_loaded_machine(loader.of_machine))
+
+    def _restore_with(self, head: "_Head", restore_machine: Callable[[], None]) -> None:
+        applied_index, clients, _ = head
         # The index comes first, because a machine may ask for it while it restores.
         self.applied_index, self.clients = applied_index, clients
         version, annex = clients.pop(_VERSION_CLIENT, (1, b""))
         _, receipts = clients.pop(_RECEIPTS_CLIENT, (0, b""))
         self._restore_receipts(receipts)
         self._require_version(version)
-        self._restore_machine(data[at:])
+        restore_machine()
         if annex and (restore_annex := getattr(self.machine, "restore_annex", None)):
             restore_annex(annex)
 
@@ -223,3 +283,6 @@ class Sessions:
 
     def _restore_machine(self, data: bytes) -> None:
         self.machine.restore(data)
+
+    def _restore_loaded_machine(self, loader: Any) -> None:
+        cast("LoadingMachine", self.machine).restore_loaded(loader)

@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 NEVER_US: Final = 1 << 62
 """A deadline that does not come."""
+SNAPSHOT_EVERY: Final = 50_000
+SECRET_BYTES_MIN: Final = 16
 
 
 class _Fields(NamedTuple):

@@ -11,15 +11,17 @@ whoever can change packets on the way can speak for a node afterwards.
 
 import hmac
 import secrets
-from typing import Final, Literal, TypeVar
+from dataclasses import dataclass, field, replace
+from typing import Annotated, Final, Literal, TypeVar
 
 import trio
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic_core import ValidationError, to_json
 
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.identity import Founder, Founders, Group, is_same_group
 from quartet_raft.digests import Digest
 from quartet_raft.network.directory import Sighting
+from quartet_raft.network.records import validator_of
 from quartet_raft.network.tls import tls_failure
 from quartet_raft.network.wire import Frames, WireError, framed
 
@@ -33,38 +35,36 @@ Kind = Literal["peer", "client", "probe"]
 """A peer sends messages, a client commands; a probe only wants to read the answer."""
 
 
-class _Record(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="ignore")
-
-
-class Known(_Record):
+@dataclass(frozen=True, kw_only=True)
+class Known:
     """A node's address, as known to another node."""
 
-    address: str = Field(max_length=300)
-    url: str = Field(default="", max_length=300)
+    address: Annotated[str, 300]
+    url: Annotated[str, 300] = ""
     seen: Sighting | None = None
     """None if no member is known to have been at this address."""
 
 
-class Greeting(_Record):
+@dataclass(frozen=True, kw_only=True)
+class Greeting:
     """Identifies the connecting side."""
 
     kind: Kind
     to: int
-    nonce: str = Field(max_length=64)
+    nonce: Annotated[str, 64]
     member: int = 0
-    group: str = Field(default="", max_length=64)
-    address: str = Field(default="", max_length=300)
-    url: str = Field(default="", max_length=300)
+    group: Annotated[str, 64] = ""
+    address: Annotated[str, 300] = ""
+    url: Annotated[str, 300] = ""
     configuration: int = -1
     """An index at which the caller is or was a member by its own log; -1 when it has never been one."""
-    known: dict[int, Known] = {}
+    known: dict[int, Known] = field(default_factory=dict)
     version: int = 0
     """`call` sets it."""
-    identity: str = Field(default="", max_length=64)
+    identity: Annotated[str, 64] = ""
     starts: int = 0
     run: int = 0
-    leaders: dict[int, int] = {}
+    leaders: dict[int, int] = field(default_factory=dict)
     """See `core.leaders` for this field and `run`."""
 
     @property
@@ -73,46 +73,49 @@ class Greeting(_Record):
         return number_of(self.member)
 
 
-class Challenge(_Record):
+@dataclass(frozen=True, kw_only=True)
+class Challenge:
     """The answerer proves itself, and wants a proof."""
 
-    nonce: str = Field(max_length=64)
-    proof: str = Field(max_length=128)
+    nonce: Annotated[str, 64]
+    proof: Annotated[str, 128]
 
 
-class Proof(_Record):
+@dataclass(frozen=True, kw_only=True)
+class Proof:
     """The caller's proof."""
 
-    proof: str = Field(max_length=128)
+    proof: Annotated[str, 128]
 
 
-class Welcome(_Record):
+@dataclass(frozen=True, kw_only=True)
+class Welcome:
     """Identifies the accepting side; `refused` is the reason for a rejection, or "" if accepted."""
 
     member: int = 0
-    group: str = Field(default="", max_length=64)
+    group: Annotated[str, 64] = ""
     has_begun: bool = False
     """Whether it has a log or has voted: the group is under way."""
     met: int = 0
     """The member that it knew under the caller's number; 0 when it never met one."""
     members: tuple[int, ...] = ()
     """The numbers of all members, as far as it knows."""
-    url: str = Field(default="", max_length=300)
-    known: dict[int, Known] = {}
-    refused: str = Field(default="", max_length=1000)
+    url: Annotated[str, 300] = ""
+    known: dict[int, Known] = field(default_factory=dict)
+    refused: Annotated[str, 1000] = ""
     is_starting: bool = False
     """The rejection is temporary: the accepting node is not running yet."""
     is_removed: bool = False
     """The refused node was a member, and is none any more."""
     version: int = 0
-    identity: str = Field(default="", max_length=64)
-    origin: str = Field(default="", max_length=64)
+    identity: Annotated[str, 64] = ""
+    origin: Annotated[str, 64] = ""
     founders: Founders = ()
     name: str | None = None
     founder: Founder | None = None
     met_starts: int = 0
     """How often the member in `met` had started when it last connected."""
-    leaders: dict[int, int] = {}
+    leaders: dict[int, int] = field(default_factory=dict)
     machine_version: int = 1
     digests: tuple[Digest, ...] | None = None
     """The latest hashes of its state. None from a node that is starting."""
@@ -133,7 +136,7 @@ class Refused(WireError):
         self.welcome = welcome
 
 
-Record = TypeVar("Record", bound=_Record)
+Record = TypeVar("Record", bound=Greeting | Challenge | Proof | Welcome)
 
 
 def new_nonce() -> str:
@@ -141,9 +144,9 @@ def new_nonce() -> str:
     return secrets.token_hex(16)
 
 
-def encode_record(record: _Record) -> bytes:
+def encode_record(record: Greeting | Challenge | Proof | Welcome) -> bytes:
     """One frame of a handshake."""
-    return framed(MAGIC + record.model_dump_json().encode())
+    return framed(MAGIC + to_json(record))
 
 
 def decode_record(payload: bytes, kind: type[Record]) -> Record:
@@ -151,9 +154,10 @@ def decode_record(payload: bytes, kind: type[Record]) -> Record:
     if payload[: len(MAGIC)] != MAGIC or len(payload) > HANDSHAKE_BYTES_MAX:
         raise WireError("the connection does not begin with a handshake of this protocol")
     try:
-        return kind.model_validate_json(payload[len(MAGIC) :])
+        record: Record = validator_of(kind).validate_json(payload[len(MAGIC) :])
     except ValidationError as error:
         raise WireError(f"a {kind.__name__} cannot be read: {error.errors()[0]['msg']}") from None
+    return record
 
 
 def proof_of(secret: bytes, side: Literal["caller", "answerer"], caller_nonce: str, answerer_nonce: str) -> str:
@@ -212,7 +216,7 @@ async def call(stream: trio.abc.Stream, greeting: Greeting, secret: bytes) -> We
     """
     frames = Frames()
     try:
-        await stream.send_all(encode_record(greeting.model_copy(update={"version": VERSION})))
+        await stream.send_all(encode_record(replace(greeting, version=VERSION)))
         payloads = await next_payload(stream, frames)
     except (trio.EndOfChannel, trio.BrokenResourceError) as error:
         # Since TLS 1.3, a caller learns only now that its certificate is refused.

@@ -2,6 +2,7 @@
 
 import ssl
 from collections.abc import Sequence
+from dataclasses import replace
 
 import trio
 
@@ -38,7 +39,7 @@ class Lane:
         """
         greeting = Greeting(kind="client", to=node, nonce=new_nonce())
         if own is not None:
-            greeting = greeting.model_copy(update={"member": own.member, "group": own.group, "identity": own.identity})
+            greeting = replace(greeting, member=own.member, group=own.group, identity=own.identity)
         stream = await connect(str(address), tls)
         try:
             await call(stream, greeting, secret)

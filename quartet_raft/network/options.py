@@ -6,16 +6,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from quartet_raft.core.settings import Settings
+from quartet_raft.core.settings import SNAPSHOT_EVERY, Settings
 from quartet_raft.network.directory import Address
-from quartet_raft.snapshot_task import SNAPSHOT_EVERY
 
 VALUE_BYTES_MAX: Final = 1024 * 1024
 ENTRY_BYTES_MAX: Final = 1792 * 1024
 """Leaves room for etcd's largest request of 1.5 MiB."""
 SNAPSHOT_BYTES: Final = 64 * 1024 * 1024
 NAME_LENGTH_MAX: Final = 1000
-SECRET_BYTES_MIN: Final = 16
 PROCESS_SETTINGS: Final = Settings(election_timeout_us=300_000, entry_bytes_max=ENTRY_BYTES_MAX)
 """Twice the lab's patience: processes share their machines with others."""
 

@@ -7,6 +7,7 @@ release, its messages look like repeated ones. It cannot run while a call into C
 import threading
 import time
 from contextlib import suppress
+from dataclasses import replace
 from typing import Final
 
 import trio
@@ -70,7 +71,7 @@ class Pulse:
     async def _repeat(self, sign: Message, address: str, greeting: Greeting) -> None:
         with suppress(*BROKEN, WireError):
             async with await connect(address, self._options.tls_client) as stream:
-                welcome = await call(stream, greeting.model_copy(update={"nonce": new_nonce()}), self._options.secret)
+                welcome = await call(stream, replace(greeting, nonce=new_nonce()), self._options.secret)
                 while welcome.member == sign.to:
                     await stream.send_all(framed(encode(sign)))
                     await trio.sleep(self._beat_s)

@@ -151,7 +151,7 @@ def _read_segment(found: Recovered, data: bytes, *, is_last: bool) -> None:
         found.sequence = sequence
         at += FRAME_HEAD + len(body)
     segment.end = at
-    is_clean = not data[at:].strip(b"\0")
+    is_clean = data.endswith(bytes(max(0, len(data) - at)))
     if not is_clean and (not is_last or _has_frame(data, at + 1, salt)):
         raise StorageDamaged(
             f"frame {found.sequence + 1} in {segment.path} is damaged, and good ones follow it — {_MENDING}"

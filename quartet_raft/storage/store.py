@@ -36,6 +36,7 @@ FSYNC_BOUNDS_S: Final = tuple(0.001 * 2**power for power in range(14))
 """From 1 ms to 8 s, as in etcd."""
 SEGMENT_BYTES: Final = 16 * 1024 * 1024
 """When a segment has as much, the next begins. Space for it is reserved at once."""
+SNAPSHOT_SEGMENT_BYTES: Final = 256 * 1024
 
 
 class Batch(NamedTuple):
@@ -226,7 +227,9 @@ class Storage:
         for snapshot in batch.snapshots:
             write_snapshot(self.folder, snapshot, self.files)
         body = batch.body
-        if not self._segments or self._segments[-1].end + FRAME_HEAD + len(body) > self.segment_bytes:
+        # A start reads whole segments. So a snapshot ends one early, and its entries are deleted with it.
+        bytes_max = min(self.segment_bytes, SNAPSHOT_SEGMENT_BYTES) if batch.snapshots else self.segment_bytes
+        if not self._segments or self._segments[-1].end + FRAME_HEAD + len(body) > bytes_max:
             body = self._begin_segment(len(body)) + body
         segment = self._segments[-1]
         frame = encode_frame(self._sequence + 1, segment.head.salt, body)
@@ -281,7 +284,9 @@ class Storage:
             newest = batch.snapshots[-1]
             self._snapshot = (newest.index, newest.term)
             remove_others(self.folder, self._snapshot)
-        while len(self._segments) > 1 and self._segments[0].last_index <= self._compact_to:
+        # The node keeps some entries before its snapshot for slow peers, but a start drops them.
+        covered = max(self._compact_to, self._snapshot[0] if self._snapshot else 0)
+        while len(self._segments) > 1 and self._segments[0].last_index <= covered:
             self._segments.pop(0).path.unlink()
             # In this order also after a power cut: a gap between two segments would look like damage.
             self.files.sync_folder(self.folder)

@@ -6,10 +6,11 @@ import time
 from collections.abc import Callable
 from typing import Final, Literal
 
-import structlog
 from cachetools import TTLCache
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.tls")
+from host.base.loggers import get_logger
+
+log = get_logger("quartet.tls")
 
 Side = Literal["client", "server"]
 

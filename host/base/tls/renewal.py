@@ -5,14 +5,14 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-import structlog
 import trio
 
 from host.base.errors import HostError
+from host.base.loggers import get_logger
 from host.base.tls.contexts import tls_context
 from host.base.tls.failures import Side
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.tls")
+log = get_logger("quartet.tls")
 
 LOOK_S: Final = 10.0
 """How often the files are looked at."""

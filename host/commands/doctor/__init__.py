@@ -6,7 +6,7 @@ checks Python and the packages before it imports the rest of the host. It must c
 """
 
 import sys
-from argparse import ArgumentParser, Namespace
+from argparse import Namespace
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from dataclasses import asdict
@@ -16,33 +16,13 @@ from host.commands import Exit
 from host.commands.doctor import installation, packages
 from host.commands.doctor.findings import Check, findings_of
 from host.commands.doctor.findings import Finding as Finding
-from host.commands.options import add_config_options, add_json_option
 from host.commands.terminal import Style, Terminal
-
-EXAMPLE = "quartet doctor\nquartet doctor --json"
-_DESCRIPTION: Final = """\
-Check the installation: versions, port, servers, folders, limits, plugins. The last check is a trial start of the
-enabled plugins, on an empty, temporary Postgres and Redis.
-
-Each warning and each failure names its cause and the remedy. Any failure gives exit code 1.
-With --json, each finding has the members `subject`, `state`, `found` and `mend` (the remedy).
-"""
 
 _MARKS: Final[dict[str, tuple[str, Style]]] = {
     "ok": ("✓", "green"),
     "warning": ("!", "yellow"),
     "failure": ("✗", "red"),
 }
-
-
-def add_arguments(parser: ArgumentParser) -> None:
-    parser.description = _DESCRIPTION
-    parser.add_argument(
-        "--url",
-        help="also check the running site at its public address, such as https://quartet.example",
-    )
-    add_json_option(parser)
-    add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:

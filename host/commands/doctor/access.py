@@ -7,12 +7,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
+from host.base.addresses import is_url
 from host.base.errors import HostError
+from host.base.secret import UNGUESSABLE_CHARS
 from host.base.tls.renewal import chain_expiry
 from host.commands.doctor import enabled_plugins, front_door
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
-from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.server.certificates import TLS
 from host.http.server.engine import bind
 from host.sign_in.admin.token import TOKEN_FILE, read_token
@@ -37,7 +38,7 @@ def check_listener(settings: Settings) -> Iterator[Finding]:
 
 def check_public_url(settings: Settings, url: str) -> Finding:
     """Whether the site answers at `url` and guards its administration there."""
-    if not front_door.is_url(url):
+    if not is_url(url):
         return Finding("front door", "failure", "--url is malformed", "write it like https://quartet.example")
     return check_front_door(front_door.ask(settings, url), url)
 

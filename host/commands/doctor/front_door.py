@@ -33,22 +33,6 @@ def ask(settings: Settings, url: str = "") -> Answers | None:
     return trio.run(_ask, settings, url)
 
 
-def is_url(url: str) -> bool:
-    """Whether `url` is an address that `ask` can request."""
-    try:
-        parsed = httpx.URL(url)
-        parsed.host.encode("idna")
-    except httpx.InvalidURL, ValueError:
-        return False
-    # httpx escapes what cannot be in a name.
-    return (
-        parsed.scheme in ("http", "https")
-        and bool(parsed.host)
-        and "%" not in parsed.host
-        and 0 <= (parsed.port or 0) <= 65535
-    )
-
-
 def is_foreign(answers: Answers) -> bool:
     """Whether another program answered, or a proxy whose host is down."""
     return not _STATUSES.issuperset(answers)

@@ -13,14 +13,12 @@ from host.base.authorization import ADMIN_SESSION
 from host.base.errors import HttpProblem
 from host.base.person import is_jwt, person_of
 from host.base.redaction import redact_path
+from host.base.secret import UNGUESSABLE_CHARS
 from host.descriptors import RateLimit, Scope
 from host.http.guards.client_limiter import GUESSES, ClientLimiter
 from host.http.guards.security import SAFE_METHODS
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.admin")
-
-UNGUESSABLE_CHARS: Final = 20
-"""Length at which a random token is unguessable even with no rate limit: about 80 bits in hex."""
 
 FROM_HOST: Final = "quartet.from_host"
 """A key in the scope of a request that the host sends to itself. No engine sets it."""

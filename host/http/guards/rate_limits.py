@@ -11,12 +11,15 @@ from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
+from typing import TYPE_CHECKING
 
 from host.asgi import RawHeaders
 from host.base.errors import HttpProblem
 from host.base.token_bucket import TokenBucket
 from host.descriptors import RateLimit, Scope
-from host.http.mounts import Entry
+
+if TYPE_CHECKING:
+    from host.http.mounts import Entry
 
 SECOND_NS = 1_000_000_000
 SITE_LIMIT = RateLimit(per_s=50, burst=1000)
@@ -81,7 +84,7 @@ class RateLimiter:
         self._forgotten = 0
         self._clients: dict[str, str] = {}
 
-    def check(self, scope: Scope, headers: Mapping[bytes, bytes], entry: Entry) -> RawHeaders:
+    def check(self, scope: Scope, headers: Mapping[bytes, bytes], entry: "Entry") -> RawHeaders:
         """Count a request that changes something, and say in header fields what its client has left.
 
         Empty where nothing limits the client.

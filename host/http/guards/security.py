@@ -15,7 +15,6 @@ from urllib.parse import urlsplit
 from host.asgi import RawHeaders, Response, header
 from host.asgi.forms import DECLARE_FORM, is_form
 from host.base.errors import HttpProblem
-from host.base.header_values import media_type
 from host.descriptors import Scope
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
@@ -216,7 +215,11 @@ def check_content_type(headers: Mapping[bytes, bytes], accepted: frozenset[bytes
             return
         shown = "a body without a type"
     else:
-        if found in accepted or media_type(found.decode("latin-1")).encode() in accepted:
+        if found in accepted:
+            return
+        from host.base.header_values import media_type  # A Raft node uses this module, and starts without Werkzeug.
+
+        if media_type(found.decode("latin-1")).encode() in accepted:
             return
         shown = found.decode("latin-1")[:100]
     takes = ", ".join(sorted(kind.decode() for kind in accepted))

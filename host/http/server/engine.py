@@ -17,6 +17,7 @@ from typing import Any, Protocol
 
 import trio
 
+from host.base.addresses import EVERY_ADDRESS
 from host.base.errors import HostError
 from host.descriptors import ASGIApp
 from host.http.server.accept_balance import AcceptBalance
@@ -29,7 +30,6 @@ ENGINES = {
     "native": ".native.engine:NativeEngine",
 }
 
-EVERY_ADDRESS = "*"
 
 # What the kernel holds for one peer beyond what is under way to it.
 UNSENT_BYTES_MAX = 128 * KIB

@@ -5,19 +5,22 @@ import secrets
 import tempfile
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from host.base.data_dir import ensure_directory, reason
 from host.base.durable import sync_file, sync_folder
 from host.base.errors import HostError
-from host.config.settings import Settings
-from host.http.guards.administrator import UNGUESSABLE_CHARS
+from host.base.secret import UNGUESSABLE_CHARS
+
+if TYPE_CHECKING:
+    from host.config.essentials import Essentials
+    from host.config.settings import Settings
 
 TOKEN_FILE: Final = "admin-token"
 _OWNER_ONLY: Final = 0o600
 
 
-def read_token(settings: Settings) -> str:
+def read_token(settings: "Settings | Essentials") -> str:
     """The admin token. Raises `HostError` if there is none yet, or if this user may not read it."""
     configured = settings.admin.token
     if configured is None:
@@ -25,7 +28,7 @@ def read_token(settings: Settings) -> str:
     return configured.reveal()
 
 
-def read_signing_key(settings: Settings) -> str:
+def read_signing_key(settings: "Settings | Essentials") -> str:
     """The secret that signs links and sessions.
 
     Forged cookies would let a client guess a short token without any limit. So such a token gets the file's token too.
@@ -36,7 +39,7 @@ def read_signing_key(settings: Settings) -> str:
     return token + _read_file(settings.data.dir.absolute() / TOKEN_FILE)
 
 
-def make_token(settings: Settings) -> None:
+def make_token(settings: "Settings") -> None:
     """Make the data folder's token, if the host needs one and has none. Several processes may call this at once."""
     configured = settings.admin.token
     if configured is not None and len(configured.reveal()) >= UNGUESSABLE_CHARS:

@@ -3,14 +3,13 @@
 import os
 import sys
 from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
-from collections.abc import Callable
+from codecs import iterdecode
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote, urlencode
 
-import httpx
-
-from host.api import Command, PluginContext, open_client, print_result
+from host.api import NoAnswer, PlainCommand, PlainContext, print_result
 from plugins.gateway.admin.budget_options import add_budget_options, add_customer_options, add_customers_command
 from plugins.gateway.admin.key_commands import add_history_command, add_life_commands
 from plugins.gateway.admin.spend_commands import add_erase_options, add_spend_options
@@ -227,46 +226,41 @@ def _path(kind: str, given: Namespace) -> str:
     return f"/{kind}/{quote(given.name, safe='')}"
 
 
-async def _run(ctx: PluginContext, given: Namespace) -> int:
+def _run(ctx: PlainContext, given: Namespace) -> int:
     """Ask, and print the answer. Exit code 1 when the gateway refuses, or nothing answers."""
-    options: dict[str, Any] = {"headers": {"authorization": f"Bearer {given.token}"}} if given.token else {}
-    client = open_client(base_url=given.url, **options) if given.url else ctx.open_host_client(**options)
+    client = ctx.host_client(given.url, given.token)
     method, path, body = given.build(given)
-    sent: dict[str, Any] = {"json": body}
-    if isinstance(body, bytes):
-        sent = {"content": body, "headers": {"content-type": "application/json"}}
     try:
-        async with client, client.stream(method, f"{API}{path}", **sent) as answer:
+        with client.open(method, f"{API}{path}", body) as answer:
             if answer.is_success and answer.headers.get("content-type", "").startswith("text/csv"):
-                return await _print_pieces(answer)
-            await answer.aread()
-    except (httpx.TransportError, httpx.InvalidURL) as error:
+                return _print_pieces(answer.pieces())
+            document = answer.document()
+    except NoAnswer as error:
         sys.stderr.write(f"nothing answers at {client.base_url}: {error} — start `quartet run`, or set --url\n")
         return 1
     if not answer.is_success:
-        document = answer.json() if "json" in answer.headers.get("content-type", "") else {}
-        sys.stderr.write(f"{document.get('detail') or answer.reason_phrase}\n")
+        sys.stderr.write(f"{document.get('detail') or answer.reason}\n")
         return 1
-    if answer.content:
-        print_result(document := answer.json())
+    if document is not None:
+        print_result(document)
         if "warning" in document:
             sys.stderr.write(f"{document['warning']}\n")
     return 0
 
 
-async def _print_pieces(answer: httpx.Response) -> int:
+def _print_pieces(pieces: Iterable[bytes]) -> int:
     try:
-        async for text in answer.aiter_text():
-            sys.stdout.write(text)
-    except httpx.TransportError as error:
+        sys.stdout.writelines(iterdecode(pieces, "utf-8", "replace"))
+    except NoAnswer as error:
         sys.stderr.write(f"the answer broke off, so the output is incomplete: {error}\n")
         return 1
     return 0
 
 
-KEYS: Final = Command("keys", "Create, change, rotate and revoke a running gateway's keys.", _run, _keys, frozenset())
-TEAMS: Final = Command("teams", "Create, change and list the teams of a running gateway.", _run, _teams, frozenset())
-SPEND: Final = Command("spend", "Show the spend by day, key, team, model, customer or tag.", _run, _spend, frozenset())
-ERASE: Final = Command("erase", "Erase a customer's name or a tag. Its money stays.", _run, _erase, frozenset())
-PRICES: Final = Command("prices", "Show and update the prices of a running gateway.", _run, _prices, frozenset())
-ALERTS: Final = Command("alerts", "Try the webhook of a running gateway.", _run, _alerts, frozenset())
+KEYS: Final = PlainCommand("keys", "Create, change, rotate and revoke a running gateway's keys.", _run, _keys)
+TEAMS: Final = PlainCommand("teams", "Create, change and list the teams of a running gateway.", _run, _teams)
+SPEND: Final = PlainCommand("spend", "Show the spend by day, key, team, model, customer or tag.", _run, _spend)
+ERASE: Final = PlainCommand("erase", "Erase a customer's name or a tag. Its money stays.", _run, _erase)
+PRICES: Final = PlainCommand("prices", "Show and update the prices of a running gateway.", _run, _prices)
+ALERTS: Final = PlainCommand("alerts", "Try the webhook of a running gateway.", _run, _alerts)
+COMMANDS: Final = (KEYS, TEAMS, SPEND, ERASE, PRICES, ALERTS)

@@ -6,7 +6,7 @@ from argparse import ArgumentParser, Namespace
 from pathlib import Path
 from typing import Final
 
-from host.api import Command, HostError, PluginContext
+from host.api import Command, HostError, PlainCommand, PlainContext, PluginContext
 
 
 def _litellm(parser: ArgumentParser) -> None:
@@ -21,7 +21,7 @@ def _litellm(parser: ArgumentParser) -> None:
     )
 
 
-async def _import_litellm(ctx: PluginContext, given: Namespace) -> int:
+def _import_litellm(ctx: PlainContext, given: Namespace) -> int:
     from plugins.gateway.litellm.conversion import converted
 
     sys.stdout.write(converted(given.file, given.without))
@@ -54,6 +54,7 @@ async def _import_litellm_keys(ctx: PluginContext, given: Namespace) -> int:
 IMPORT_LITELLM_KEYS: Final = Command(
     "import-litellm-keys", "Copy the keys, teams and spend of LiteLLM.", _import_litellm_keys, _litellm_keys
 )
-IMPORT_LITELLM: Final = Command(
-    "import-litellm", "Print a configuration of LiteLLM as ours.", _import_litellm, _litellm, frozenset()
+IMPORT_LITELLM: Final = PlainCommand(
+    "import-litellm", "Print a configuration of LiteLLM as ours.", _import_litellm, _litellm
 )
+COMMANDS: Final = (IMPORT_LITELLM, IMPORT_LITELLM_KEYS)

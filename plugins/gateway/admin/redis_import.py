@@ -96,3 +96,4 @@ async def _discard(ctx: PluginContext) -> str:
 IMPORT_REDIS_SPEND: Final = Command(
     "import-redis-spend", "Copy the spend that 0.4.0 kept in Redis into Postgres.", _run, _arguments
 )
+COMMANDS: Final = (IMPORT_REDIS_SPEND,)

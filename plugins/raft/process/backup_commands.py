@@ -6,12 +6,9 @@ import tempfile
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
+from typing import BinaryIO, Final
 
-import httpx
-import trio
-
-from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder, tls_context
+from host.api import HostError, NoAnswer, PlainCommand, PlainContext, print_result, sync_file, sync_folder
 from plugins.raft.process.client_tls import explain_handshake, explain_refusal, is_https, show_certificate
 from plugins.raft.process.command import peers_of, url_of, users_of
 from plugins.raft.process.member_commands import (
@@ -20,16 +17,13 @@ from plugins.raft.process.member_commands import (
     add_bump_option,
     add_node_options,
     authority_of,
-    document_of,
+    checked_location,
     load_certificate,
-    location_of,
+    node_client,
     number,
-    open_node_client,
     reason_of,
 )
 
-_HANG_UPS: Final = (httpx.WriteError, httpx.ReadError, httpx.RemoteProtocolError)
-"""etcd closes the connection right after its TLS alert, so the alert is often lost."""
 _HUNG_UP: Final = (
     "etcd closed the connection, as it does without a valid client certificate. "
     "Give --cert and --key, with a certificate of etcd's --trusted-ca-file. etcd's log has the reason\n"
@@ -62,7 +56,7 @@ def _backup_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet raft backup store.raft-backup"
 
 
-async def _backup(ctx: PluginContext, given: Namespace) -> int:
+def _backup(ctx: PlainContext, given: Namespace) -> int:
     """Write the store to a file, and check that it is whole. Exit code 1, with the reason, when there is none."""
     from quartet_raft.storage import StorageError  # only this command needs it
     from quartet_raft.storage.snapshot_files import read_file
@@ -70,36 +64,22 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
     if not load_certificate(given):
         return 2
     # A symbolic link stays, and the file that it names gets the backup.
-    target = Path(await trio.to_thread.run_sync(os.path.realpath, given.file))
+    target = Path(os.path.realpath(given.file))
     temporary: Path | None = None
-    url = given.url.rstrip("/") + "/backup"
     try:
-        async with open_node_client(given) as client:
-            for _ in range(HOPS_MAX):
-                async with client.stream("GET", url) as answer:
-                    if answer.status_code == 307:
-                        url = location_of(answer)
-                        continue
-                    if answer.status_code != 200:
-                        await answer.aread()
-                        reason = reason_of(given, answer.status_code, document_of(answer))
-                        sys.stderr.write(f"the node refuses: {reason}\n")
-                        return 1
-                    # Only its owner can read a file of `mkstemp`.
-                    descriptor, name = tempfile.mkstemp(".part", f"{target.name[:50]}.", target.parent)
-                    temporary = Path(name)
-                    async with await trio.open_file(descriptor, "wb") as file:
-                        async for part in answer.aiter_bytes():
-                            await file.write(part)
-                        await file.flush()
-                        await trio.to_thread.run_sync(sync_file, file.fileno())
-                    break
-            else:
-                raise httpx.TooManyRedirects(f"{HOPS_MAX} redirects reached no leader; the last led to {url}")
-        snapshot, _ = await trio.to_thread.run_sync(read_file, temporary)
-        await trio.Path(temporary).rename(target)
-        await trio.to_thread.run_sync(sync_folder, target.parent)
-    except (httpx.RequestError, httpx.InvalidURL, OSError, StorageError) as error:
+        # Only its owner can read a file of `mkstemp`.
+        descriptor, name = tempfile.mkstemp(".part", f"{target.name[:50]}.", target.parent)
+        temporary = Path(name)
+        with open(descriptor, "wb") as file:
+            if refusal := _download(given, file):
+                sys.stderr.write(f"{refusal}\n")
+                return 1
+            file.flush()
+            sync_file(file.fileno())
+        snapshot, _ = read_file(temporary)
+        temporary.rename(target)
+        sync_folder(target.parent)
+    except (NoAnswer, OSError, StorageError) as error:
         sys.stderr.write(f"no backup was made: {explain_refusal(error) or error}\n")
         return 1
     finally:
@@ -110,7 +90,21 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-BACKUP: Final = Command("backup", "Write the store of a running group to a file.", _backup, _backup_arguments)
+def _download(given: Namespace, file: BinaryIO) -> str:
+    """Write the leader's backup to `file`, or return why there is none. Raises NoAnswer, OSError."""
+    url = given.url.rstrip("/") + "/backup"
+    for _ in range(HOPS_MAX):
+        with node_client(given).open("GET", url) as answer:
+            if answer.status == 200:
+                file.writelines(answer.pieces())
+                return ""
+            if answer.status != 307:
+                return f"the node refuses: {reason_of(given, answer.status, answer.document())}"
+            url = checked_location(answer.headers.get("location", ""))
+    return f"no backup was made: {HOPS_MAX} redirects reached no leader; the last led to {url}"
+
+
+BACKUP: Final = PlainCommand("backup", "Write the store of a running group to a file.", _backup, _backup_arguments)
 
 
 def _restore_arguments(parser: ArgumentParser) -> None:
@@ -127,7 +121,7 @@ def _restore_arguments(parser: ArgumentParser) -> None:
     )
 
 
-async def _restore(ctx: PluginContext, given: Namespace) -> int:
+def _restore(ctx: PlainContext, given: Namespace) -> int:
     """Make a node's folder from a backup. Exit code 1 when the file or the folder cannot be used."""
     from plugins.raft.process.backup import BumpNeeded, restore  # only this command needs it
     from plugins.raft.process.starting import start_command
@@ -137,9 +131,7 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
         sys.stderr.write(f"--id {given.id} is not among --peers\n")
         return 2
     try:
-        index = await trio.to_thread.run_sync(
-            restore, given.file, given.data_dir, given.id, given.peers, given.group, given.bump_revision
-        )
+        index = restore(given.file, given.data_dir, given.id, given.peers, given.group, given.bump_revision)
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
@@ -157,7 +149,7 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-RESTORE: Final = Command("restore", "Create a new group from a backup.", _restore, _restore_arguments)
+RESTORE: Final = PlainCommand("restore", "Create a new group from a backup.", _restore, _restore_arguments)
 
 
 def _import_arguments(parser: ArgumentParser) -> None:
@@ -176,9 +168,12 @@ def _import_arguments(parser: ArgumentParser) -> None:
     )
 
 
-async def _import(ctx: PluginContext, given: Namespace) -> int:
+def _import(ctx: PlainContext, given: Namespace) -> int:
     """Make the folders of a new group from a running etcd. Exit code 1, with the reason, when that fails."""
-    from plugins.raft.process.etcd.copying import import_etcd, is_quartet_node, warnings_of  # only used here
+    import httpx  # only this command needs HTTP/2
+
+    from host.api import tls_context
+    from plugins.raft.process.etcd.copying import import_etcd, is_quartet_node, warnings_of
 
     url = given.url if "://" in given.url else f"{'https' if given.cacert or given.cert else 'http'}://{given.url}"
     trust = given.cacert or tls_context(logs_failures=False)
@@ -188,15 +183,15 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
     try:
         transport = httpx.HTTPTransport(verify=trust, http1=False, http2=True)
         with httpx.Client(base_url=url, transport=transport, timeout=REQUEST_TIMEOUT_S) as client:
-            report = await trio.to_thread.run_sync(
-                import_etcd, client, login, given.data_dir, given.peers, given.group, given.bump_revision
-            )
-            if await trio.to_thread.run_sync(is_quartet_node, client):
+            report = import_etcd(client, login, given.data_dir, given.peers, given.group, given.bump_revision)
+            if is_quartet_node(client):
                 sys.stderr.write(_NO_LIFETIMES)
-    except (httpx.HTTPError, httpx.InvalidURL, HostError, OSError, ValueError) as error:
+    except (httpx.HTTPError, httpx.InvalidURL, HostError, NoAnswer, OSError, ValueError) as error:
         refusal = explain_handshake(error, "--cacert")
         sys.stderr.write(f"the etcd at {url} was not imported: {refusal or error}\n")
-        if not refusal and is_https(url) and isinstance(error, _HANG_UPS):
+        # etcd closes the connection right after its TLS alert, so the alert is often lost.
+        is_hang_up = isinstance(error, httpx.WriteError | httpx.ReadError | httpx.RemoteProtocolError)
+        if not refusal and is_https(url) and is_hang_up:
             sys.stderr.write(_HUNG_UP)
         elif not refusal and isinstance(error, httpx.HTTPError | httpx.InvalidURL):
             sys.stderr.write("give one client URL. With TLS, check https://, --cacert, --cert and --key\n")
@@ -228,4 +223,5 @@ def _steps_after_import(given: Namespace, url: str) -> str:
     return text
 
 
-IMPORT: Final = Command("import", "Create a new group from a running etcd.", _import, _import_arguments)
+IMPORT: Final = PlainCommand("import", "Create a new group from a running etcd.", _import, _import_arguments)
+COMMANDS: Final = (BACKUP, RESTORE, IMPORT)

@@ -4,8 +4,9 @@ import ssl
 import sys
 from argparse import Namespace
 from typing import Final
+from urllib.parse import urlsplit
 
-import httpx
+from host.api import NoAnswer
 
 _GIVE: Final = "Give --cert and --key, with a certificate of the authority that it trusts"
 _REJECTED: Final = f"the server refuses this client certificate. {_GIVE}"
@@ -55,6 +56,7 @@ def explain_handshake(error: BaseException, authority_option: str) -> str:
 def explain_refusal(error: BaseException) -> str:
     """The same for a request to a node. It names the node, which may be the leader that another node sent it to."""
     reason = explain_handshake(error, "--http-ca")
-    if not reason or not isinstance(error, httpx.RequestError):
+    if not reason or not isinstance(error, NoAnswer):
         return ""
-    return f"no TLS connection to {error.request.url.netloc.decode()}: {reason}"
+    _, _, address = urlsplit(error.url).netloc.rpartition("@")
+    return f"no TLS connection to {address}: {reason}"

@@ -1,39 +1,24 @@
 """`quartet raft node`: one member of a real cluster."""
 
 import gc
-import json
 import os
-import signal
+import re
 import sys
-import threading
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from codecs import BOM_UTF8
-from collections.abc import AsyncIterator
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
+from urllib.parse import urlsplit
 
-import trio
-
-from host.api import Command, HostError, PluginContext, first_error
-from quartet_raft.network.options import SECRET_BYTES_MIN
+from host.api import HostError, PlainCommand, PlainContext
+from quartet_raft.core.settings import SECRET_BYTES_MIN
 
 _PORT_MAX: Final = 65_535
-GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
-"""Python's full garbage collection scans every log entry; 200,000 entries stall all clients for 60 ms."""
-GC_INTERVAL_S: Final = 10.0
-GC_ENTRIES: Final = 50_000
-"""The time between full collections grows by one interval per so many entries in the log."""
-STOP_TIMEOUT_S: Final = 5.0
-"""How long a node waits for its disk after a signal. It has acknowledged only what is durable, so it may leave."""
 
 if TYPE_CHECKING:
     from host.api import MutualTls
     from plugins.raft.process.client_port import ClientPort
-    from plugins.raft.process.node import NodeProcess
-    from quartet_raft.core.store import Limits
     from quartet_raft.network.directory import Address
-    from quartet_raft.network.options import NodeOptions
 
 _EXAMPLE: Final = """example, three nodes on one machine, each in a terminal of its own (N is 1, 2 and 3):
   quartet raft node --id N --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \\
@@ -58,14 +43,13 @@ def address(text: str) -> "Address":
 
 
 def url_of(text: str) -> str:
-    """A URL on the command line. httpx takes any number for a port, and the system would wrap it round to another."""
-    import httpx  # most commands need none
-
+    """A URL on the command line. The system would wrap a port that is too large round to another."""
     try:
-        port = httpx.URL(text if "://" in text else f"http://{text}").port
-    except httpx.InvalidURL:
+        authority = urlsplit(text if "://" in text else f"http://{text}").netloc
+    except ValueError:
         return text  # No connection is made to it, and its first use says why.
-    if port is not None and not 0 < port <= _PORT_MAX:
+    port = re.search(r":([+-]?[0-9_]+)$", authority)
+    if port and not (port[1].isdecimal() and 0 < int(port[1]) <= _PORT_MAX):
         raise ArgumentTypeError(f"{text!r} has no valid port: give one from 1 to {_PORT_MAX}")
     return text
 
@@ -243,9 +227,21 @@ def _why_no_client_check(given: Namespace) -> str:
     return ""
 
 
-async def _node(ctx: PluginContext, arguments: Namespace) -> int:
+def _node(ctx: PlainContext, arguments: Namespace) -> int:
     """Run the node until SIGTERM or SIGINT, which exit with 0. Prints one JSON line once it listens."""
-    from plugins.raft.process.exposure import HOW_TO_GO_ON, open_ports  # as above
+    # The start makes many objects and hardly any garbage. `run_node` turns the collector on again.
+    gc.disable()
+    try:
+        return _check_and_run(ctx, arguments)
+    finally:
+        gc.enable()
+
+
+def _check_and_run(ctx: PlainContext, arguments: Namespace) -> int:
+    import trio  # as above
+
+    from plugins.raft.process.exposure import HOW_TO_GO_ON, open_ports
+    from plugins.raft.process.running import run_node
     from plugins.raft.process.starting import why_no_data
     from quartet_raft.core.store import Limits
     from quartet_raft.network.directory import FILE
@@ -303,100 +299,18 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     if unprotected and not arguments.insecure:
         sys.stderr.write("".join(f"{line}\n" for line in (*unprotected, HOW_TO_GO_ON)))
         return 2
+    log = ctx.open_log()
     for line in unprotected:
-        ctx.log.warning(line)
+        log.warning(line)
     if arguments.insecure and not unprotected:
-        ctx.log.warning("--insecure has no effect, because no open port is beyond loopback: leave the flag out")
+        log.warning("--insecure has no effect, because no open port is beyond loopback: leave the flag out")
     if (port.users or port.client_ca) and not options.secret and peer_tls is None and not unprotected:
         needed = "a login" if port.users else "a certificate"
-        ctx.log.warning(f"clients need {needed}, but the peer port is open to anybody: set --secret-file")
+        log.warning(f"clients need {needed}, but the peer port is open to anybody: set --secret-file")
     usual = Limits()
     limits = Limits(arguments.quota_bytes or usual.quota_bytes, arguments.history_bytes or usual.history_bytes)
-    return await run_node(options, ctx, port, limits, peer_tls)
+    return trio.run(run_node, options, ctx.data_dir(), log, port, limits, peer_tls)
 
 
-async def run_node(
-    options: "NodeOptions",
-    ctx: PluginContext,
-    port: "ClientPort | None" = None,
-    limits: "Limits | None" = None,
-    peer_tls: "MutualTls | None" = None,
-) -> int:
-    """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1.
-
-    A node that its group has removed says so and exits with 0, as etcd does, so that systemd does not restart it.
-    """
-    from plugins.raft.process.earlier_runs import record_of, why_it_only_joins  # as above
-    from plugins.raft.process.node import NodeProcess
-    from plugins.raft.process.starting import why_no_data
-    from quartet_raft.network.folder import NodeRemoved
-
-    record = record_of(ctx.data_dir, options.id, options.peers[options.id])
-    if record is not None and record.exists() and why_no_data(options.data_dir) and not options.joins:
-        ctx.log.warning(why_it_only_joins(record, options.data_dir))
-        options = replace(options, joins=True)
-    process = NodeProcess(options, ctx.log.warning, port, limits, peer_tls)
-    gc.set_threshold(*GC_THRESHOLDS)
-    gc.freeze()  # Later collections skip the program's own objects, which are most of all.
-    failure: BaseException | None = None
-    running = trio.CancelScope()
-    with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-        async with trio.open_nursery() as helpers:
-            helpers.start_soon(_stop_at_signal, signals, process, running)
-            helpers.start_soon(_collect_garbage, process)
-            if record is not None:
-                helpers.start_soon(_record_the_run, process, record, ctx)
-            try:
-                with running:
-                    async with trio.open_nursery() as nursery:
-                        sys.stdout.write(json.dumps(await nursery.start(process.run)) + "\n")
-                        sys.stdout.flush()
-            except* HostError as group:
-                failure = first_error(group)
-            helpers.cancel_scope.cancel(reason="the node has ended")
-    if failure is not None:
-        sys.stderr.write(f"{failure}\n")
-        return 0 if isinstance(failure, NodeRemoved) else 1
-    return 0
-
-
-async def _stop_at_signal(signals: AsyncIterator[int], process: "NodeProcess", running: trio.CancelScope) -> None:
-    """Stop the node. Nothing cancels a thread that waits for a hung disk, so the process then exits without it."""
-    await anext(signals)
-    text = f"the node did not stop in {STOP_TIMEOUT_S:g} s, and exits: check the disk of {process.options.data_dir}\n"
-    # Two threads, because the message may go to the same disk.
-    timers = [
-        threading.Timer(STOP_TIMEOUT_S, sys.stderr.write, [text]),
-        threading.Timer(STOP_TIMEOUT_S + 1, os._exit, [1]),
-    ]
-    for timer in timers:
-        timer.start()
-    try:
-        await process.drain()
-        running.cancel(reason="a signal asked for the end")
-        await trio.sleep_forever()
-    finally:
-        for timer in timers:
-            timer.cancel()
-
-
-async def _record_the_run(process: "NodeProcess", record: Path, ctx: PluginContext) -> None:
-    from plugins.raft.process.earlier_runs import write_record  # as above
-
-    await process.has_group.wait()
-    try:
-        await trio.to_thread.run_sync(write_record, record)
-    except OSError as error:
-        ctx.log.warning(f"{record} cannot be written: {error.strerror}. Start this node with --require-data")
-
-
-async def _collect_garbage(process: "NodeProcess") -> None:
-    """Look through all objects now and then, if any have reached the oldest generation since the last time."""
-    while True:
-        entries = len(process.runner.node.log) if process.runner is not None else 0
-        await trio.sleep(GC_INTERVAL_S * (1 + entries // GC_ENTRIES))
-        if gc.get_count()[2]:
-            gc.collect()
-
-
-NODE: Final = Command("node", "Run one node of a real cluster.", _node, _arguments)
+NODE: Final = PlainCommand("node", "Run one node of a real cluster.", _node, _arguments)
+COMMANDS: Final = (NODE,)

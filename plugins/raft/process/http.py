@@ -1,182 +1,50 @@
-"""The HTTP API of a node: store, members, backup and health."""
+"""A node's HTTP port: its socket, and its apps before and after the start."""
 
 import socket
-from collections.abc import Awaitable, Callable, Sequence
-from typing import TypeVar
+from collections.abc import Callable, Sequence
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Final
 
 import trio
-from prometheus_client.registry import Collector
-from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from host.api import HostError, HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
-from host.api import Operation as HttpOperation
-from plugins.raft import kv_client
-from plugins.raft.kv_client import Answer, Session
-from plugins.raft.kv_routes import KvRoutes
-from plugins.raft.process.backup import send_backup
-from plugins.raft.process.login import knows_secret
-from plugins.raft.process.probes import add_probes, add_waiting_probes
-from plugins.raft.process.store_routes import StoreRoutes
-from plugins.raft.process.upkeep import wait_for_revisions
-from plugins.raft.process.watch import Feed
-from plugins.raft.receipts import ReceiptSessions
-from quartet_raft.core.effects import Role
-from quartet_raft.core.kv import Operation, encode_operation
-from quartet_raft.core.store import Store
-from quartet_raft.health import Health
-from quartet_raft.network.directory import Address, Directory, parse_address
-from quartet_raft.network.members import Members, MembershipError
-from quartet_raft.network.options import NodeOptions
-from quartet_raft.network.transport import TcpTransport
-from quartet_raft.requests import NotTaken
-from quartet_raft.runner import NodeRunner, NodeStopped
-from quartet_raft.snapshot_task import freeze
+from host.api import HostError, HttpProblem, Receive, Request, Response, Router, Scope, Send, json_response
+from plugins.raft.process.probes import add_waiting_probes
+from quartet_raft.network.directory import Address
 
-Result = TypeVar("Result")
+if TYPE_CHECKING:
+    from prometheus_client.registry import Collector
+
+BODY_BYTES_MAX: Final = 8 * 1024 * 1024
+"""JSON may write a byte as six."""
+LATE_S: Final = 2.0
+"""So long after its start, a node imports what its first answers did not need."""
+_PROBES: Final = ("/status", "/livez", "/readyz", "/metrics")
 
 
-class ProcessStore:
-    """Operations on one node. Writes at another than the leader are answered 307, with the leader's address."""
+class RunningApp:
+    """Serves probes at once. The other routes need pydantic, for whose import etcd's clients should not wait."""
 
-    def __init__(self, runner: NodeRunner, store: Store, directory: Directory, timeout_s: float) -> None:
-        self._runner = runner
-        self._store = store
-        self._directory = directory
-        self._timeout_s = timeout_s
+    def __init__(self, router: Router) -> None:
+        self._router = router
+        self._is_wanted = trio.Event()
+        self._is_complete = trio.Event()
 
-    async def register(self, node: int | None) -> int:
-        """Open a session."""
-        return await self.call(node, "/kv/sessions", lambda: kv_client.register(self._runner, self._timeout_s))
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if not self._is_complete.is_set() and not scope.get("path", "").startswith(_PROBES):
+            self._is_wanted.set()
+            await self._is_complete.wait()
+        await self._router(scope, receive, send)
 
-    async def write(self, operation: Operation, session: Session | None, node: int | None) -> Answer:
-        """Have an operation applied."""
-        return await self.change(encode_operation(operation), KvRoutes.path_of(operation.key), session, node)
-
-    async def change(self, command: bytes, path: str, session: Session | None, node: int | None) -> Answer:
-        """Have any command of the store applied; `path` is where the leader takes it."""
-        answer = await self.call(node, path, lambda: self._write(command, session))
-        if isinstance(sessions := self._runner.machine, ReceiptSessions):
-            answer = kv_client.as_first_answered(answer, sessions.take_repeat(answer.index))
-        return answer._replace(node=self._directory.number)
-
-    async def _write(self, command: bytes, session: Session | None) -> Answer:
-        """Write behind the store's first `Configure`. Before that entry, a lifetime would make the command fail."""
-        node = self._runner.node
-        if not self._store.revision:
-            if node.role is not Role.LEADER:
-                raise NotTaken("not-leader" if node.leader else "no-leader", node.leader)
-            if not await wait_for_revisions(self._store):
-                raise NotTaken("no-leader", 0)
-        return await kv_client.write_command(self._runner, command, session, self._timeout_s)
-
-    async def read(self, key: bytes, node: int | None, *, is_stale: bool) -> Answer:
-        """Read on this node, regardless of which node leads."""
-        if is_stale:
-            self._require_own(node)
-            await trio.lowlevel.checkpoint()
-            answer = kv_client.stale_read(self._runner, key)
-        else:
-            answer = await self.call(
-                node, KvRoutes.path_of(key), lambda: kv_client.read(self._runner, key, self._timeout_s)
-            )
-        return answer._replace(node=self._directory.number)
-
-    async def call(self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
-        """Call `run` and convert its exceptions to errors for the HTTP client."""
-        self._require_own(node)
-        try:
-            return await run()
-        except NotTaken as error:
-            leader = self._directory.peers.get(error.leader)
-            if error.reason == "not-leader" and leader is not None and leader.url:
-                headers = {"Location": leader.url + path}
-                raise HttpProblem(307, f"node {error.leader} leads", headers=headers, leader=error.leader) from None
-            raise kv_client.problem_of(error) from None
-        except MembershipError as error:
-            raise problem_of_members(error) from None
-        except OutcomeUnknown as error:
-            raise kv_client.problem_of(error) from None
-        except NodeStopped as error:
-            raise HttpProblem(503, str(error), headers={"Retry-After": "1"}) from None
-
-    def _require_own(self, node: int | None) -> None:
-        if node is not None and node != self._directory.number:
-            raise HttpProblem(422, f"this is node {self._directory.number}: ask node {node} itself")
+    async def complete(self, *arguments: Any) -> None:
+        """Add the routes of `store_app` with these arguments, at their first request or after `LATE_S`."""
+        with trio.move_on_after(LATE_S):
+            await self._is_wanted.wait()
+        store_app = await trio.to_thread.run_sync(import_module, ".store_app", __package__)
+        store_app.add_routes(self._router, *arguments)
+        self._is_complete.set()
 
 
-class MemberRequest(BaseModel):
-    """A node that runs with `--join`, and where its peers reach it."""
-
-    model_config = ConfigDict(extra="forbid")
-
-    id: int = Field(ge=1, lt=1 << 31)
-    address: str
-
-    @field_validator("id", mode="before")
-    @classmethod
-    def _is_no_boolean(cls, given: object) -> object:
-        if isinstance(given, bool):
-            raise ValueError("write the node's number")
-        return given
-
-
-def make_app(
-    runner: NodeRunner,
-    machine: Store,
-    feed: Feed,
-    members: Members,
-    directory: Directory,
-    transport: TcpTransport,
-    options: NodeOptions,
-    health: Health,
-    collectors: Sequence[Collector],
-) -> Router:
-    """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
-    router = Router(checks_inputs=True)
-    store = ProcessStore(runner, machine, directory, options.timeout_s)
-    StoreRoutes(store, machine, feed).add_to(router)
-    add_probes(router, runner, machine, transport, health, collectors)
-
-    def admit(request: Request) -> None:
-        """Where there is a secret, only those who know it change the members or take a backup."""
-        if options.secret and not knows_secret(request.scope, options.secret):
-            raise HttpProblem(401, "this needs the group's secret: set --secret-file", type="secret")
-
-    @HttpOperation("GET", "/members", "The members")
-    async def get_members(request: Request) -> Response:
-        return json_response({"group": directory.group, "identity": directory.identity, "members": members.describe()})
-
-    @HttpOperation("POST", "/members", "Add a member", request=MemberRequest)
-    async def add_member(request: Request) -> Response:
-        admit(request)
-        body = await request.json(MemberRequest)
-        try:
-            address = parse_address(body.address)
-        except ValueError as error:
-            raise HttpProblem(422, str(error)) from None
-        await store.call(None, "/members", lambda: members.add(body.id, address))
-        return json_response({"members": members.describe()}, 202)
-
-    @HttpOperation("DELETE", "/members/{id}", "Remove a member")
-    async def remove_member(request: Request) -> Response:
-        admit(request)
-        text = request.params["id"]
-        if not text.isascii() or not text.isdigit() or len(text) > 9:
-            raise HttpProblem(422, f"{text[:40]!r} is not a node number")
-        await store.call(None, f"/members/{text}", lambda: members.remove(int(text)))
-        return json_response({"members": members.describe()})
-
-    @HttpOperation("GET", "/backup", "A backup of the store")
-    async def backup(request: Request) -> None:
-        admit(request)
-        await store.call(None, "/backup", lambda: runner.read(b"", options.timeout_s))
-        await send_backup(request, freeze(runner.node, runner.machine))
-
-    router.include(get_members, add_member, remove_member, backup)
-    return router
-
-
-def waiting_app(number: int, reason: Callable[[], str], collectors: Sequence[Collector]) -> Router:
+def waiting_app(number: int, reason: Callable[[], str], collectors: Sequence["Collector"]) -> Router:
     """The app of a node that does not run yet: it waits for others, or reads its disk. `reason` may say more."""
     router = Router()
 
@@ -210,8 +78,3 @@ def listen(address: Address) -> socket.socket:
     listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     listening.setblocking(False)
     return listening
-
-
-def problem_of_members(error: MembershipError) -> HttpProblem:
-    """The answer for a change of members that was refused."""
-    return HttpProblem(404 if error.type == "no-member" else 409, str(error), type=error.type)

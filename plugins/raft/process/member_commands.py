@@ -3,16 +3,14 @@
 import secrets
 import ssl
 import sys
+import time
 from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
 from base64 import b64encode
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-import httpx
-import trio
-
-from host.api import Command, PluginContext, https_context, open_client, print_result, tls_context
+from host.api import BlockingClient, NoAnswer, PlainCommand, PlainContext, print_result
 from plugins.raft.process.client_tls import explain_refusal, is_https, show_certificate
 from plugins.raft.process.command import address, secret_of, server_url_of, url_of, users_of
 
@@ -35,6 +33,8 @@ def number(text: str) -> int:
 
 def authority_of(text: str) -> ssl.SSLContext:
     """A context that trusts the certificates in a file. It logs no failure, because the command prints it."""
+    from host.api import tls_context  # only TLS needs it
+
     try:
         return tls_context(authority=text, logs_failures=False)
     except OSError as error:
@@ -53,9 +53,11 @@ def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> No
 
 
 def load_certificate(given: Namespace) -> bool:
-    """Make `open_node_client` show `--cert`. Returns False after it has printed an error."""
+    """Make `node_client` show `--cert`. Returns False after it has printed an error."""
     if not given.cert and not given.key and not is_https(given.url):
         return True
+    from host.api import https_context  # as above
+
     try:
         given.http_ca = given.http_ca or https_context(logs_failures=False)
     except OSError as error:
@@ -64,56 +66,52 @@ def load_certificate(given: Namespace) -> bool:
     return show_certificate(given.http_ca, given, given.url)
 
 
-def open_node_client(given: Namespace) -> httpx.AsyncClient:
+def node_client(given: Namespace) -> BlockingClient:
     """A client with the login and the authority that `add_node_options` read."""
     headers = {}
     if given.secret_file:
         headers["authorization"] = f"Bearer {given.secret_file.decode()}"
     elif given.users_file:
         headers["authorization"] = f"Basic {b64encode(b':'.join(next(iter(given.users_file.items())))).decode()}"
-    return open_client(headers=headers, verify=given.http_ca or True)
+    return BlockingClient(headers=headers, tls=given.http_ca)
 
 
-async def ask(given: Namespace, method: str, path: str, body: Any = None) -> tuple[int, dict[str, Any]]:
-    """Send a request, follow redirects and wait out an election. Raises httpx.TransportError, httpx.InvalidURL."""
+def ask(given: Namespace, method: str, path: str, body: Any = None) -> tuple[int, dict[str, Any]]:
+    """Send a request, follow redirects and wait out an election. Raises NoAnswer."""
     url = given.url.rstrip("/")
     may_be_done = False
-    async with open_node_client(given) as client:
-        for _ in range(RETRIES_MAX):
-            status, document = await _ask_leader(client, method, url + path, body)
-            if may_be_done and document.get("type") == "no-member":
-                return await _ask_leader(client, "GET", f"{url}/members", None)
-            if status != 503:
-                break
-            may_be_done |= document.get("type") == "unknown"
-            await trio.sleep(POLL_S)
+    for _ in range(RETRIES_MAX):
+        status, document = _ask_leader(given, method, url + path, body)
+        if may_be_done and document.get("type") == "no-member":
+            return _ask_leader(given, "GET", f"{url}/members", None)
+        if status != 503:
+            break
+        may_be_done |= document.get("type") == "unknown"
+        time.sleep(POLL_S)
     return status, document
 
 
-async def _ask_leader(client: httpx.AsyncClient, method: str, url: str, body: Any) -> tuple[int, dict[str, Any]]:
-    answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
-    if answer.status_code == 307:
-        url = location_of(answer)
-        try:
-            answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
-        except httpx.TransportError as error:
-            if explain_refusal(error):
-                raise
-            return 503, {"type": "unknown", "detail": f"the leader does not answer at {url}: {error}"}
-    return 503 if answer.status_code == 307 else answer.status_code, document_of(answer)
-
-
-def location_of(answer: httpx.Response) -> str:
-    """Where a redirect leads. Raises httpx.InvalidURL if the leader has told a wrong `--http-url`."""
+def _ask_leader(given: Namespace, method: str, url: str, body: Any) -> tuple[int, dict[str, Any]]:
+    client = node_client(given)._replace(timeout_s=REQUEST_TIMEOUT_S)
+    with client.open(method, url, body) as answer:
+        if answer.status != 307:
+            return answer.status, answer.document()
+        url = checked_location(answer.headers.get("location", ""))
     try:
-        return url_of(answer.headers["location"])
+        status, document = client.ask(method, url, body)
+    except NoAnswer as error:
+        if explain_refusal(error):
+            raise
+        return 503, {"type": "unknown", "detail": f"the leader does not answer at {url}: {error}"}
+    return 503 if status == 307 else status, document
+
+
+def checked_location(url: str) -> str:
+    """Where a redirect leads. Raises NoAnswer if the leader has told a wrong `--http-url`."""
+    try:
+        return url_of(url)
     except ArgumentTypeError as error:
-        raise httpx.InvalidURL(f"the leader's --http-url is wrong: {error}") from None
-
-
-def document_of(answer: httpx.Response) -> dict[str, Any]:
-    """The JSON of an answer. Other content, such as a proxy's error page, becomes its `detail`."""
-    return answer.json() if "json" in answer.headers.get("content-type", "") else {"detail": answer.text[:200]}
+        raise NoAnswer(url, ValueError(f"the leader's --http-url is wrong: {error}")) from None
 
 
 def reason_of(given: Namespace, status: int, document: dict[str, Any]) -> str:
@@ -144,18 +142,18 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet raft member add 4 10.0.0.4:7101"
 
 
-async def _member(ctx: PluginContext, given: Namespace) -> int:
+def _member(ctx: PlainContext, given: Namespace) -> int:
     """Do it, and print the members. Exit code 1, with the reason, when the group refuses or nothing answers."""
     if not load_certificate(given):
         return 2
     try:
         if given.order == "remove":
-            status, document = await ask(given, "DELETE", f"/members/{given.id}")
+            status, document = ask(given, "DELETE", f"/members/{given.id}")
         elif given.order == "list":
-            status, document = await ask(given, "GET", "/members")
+            status, document = ask(given, "GET", "/members")
         else:
-            status, document = await _add(given)
-    except (httpx.TransportError, httpx.InvalidURL) as error:
+            status, document = _add(given)
+    except NoAnswer as error:
         cause = str(error).rstrip(".")
         silence = f"nothing answers at {given.url}: {cause}. Set --url to the HTTP address of a running node"
         sys.stderr.write(f"{explain_refusal(error) or silence}\n")
@@ -167,10 +165,10 @@ async def _member(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-async def _add(given: Namespace) -> tuple[int, dict[str, Any]]:
+def _add(given: Namespace) -> tuple[int, dict[str, Any]]:
     """Add or replace a node. The leader takes the same request for both, so this function tells them apart."""
     if given.order == "replace":
-        status, document = await _ask_for_leaders_list(given)
+        status, document = _ask_for_leaders_list(given)
         if status >= 400:
             return status, document
         numbers = sorted({member["id"] for member in document["members"]})
@@ -178,43 +176,42 @@ async def _add(given: Namespace) -> tuple[int, dict[str, Any]]:
             problem = f"node {given.id} is not a member, so nothing was replaced"
             advice = f"To add a node, run `quartet raft member add {given.id} {given.address}`"
             return 404, {"detail": f"{problem}. The members are {', '.join(map(str, numbers))}. {advice}"}
-    status, document = await ask(given, "POST", "/members", {"id": given.id, "address": str(given.address)})
+    status, document = ask(given, "POST", "/members", {"id": given.id, "address": str(given.address)})
     if status == 202:
-        return await _until_voter(given)
+        return _until_voter(given)
     return status, document
 
 
-async def _ask_for_leaders_list(given: Namespace) -> tuple[int, dict[str, Any]]:
+def _ask_for_leaders_list(given: Namespace) -> tuple[int, dict[str, Any]]:
     """The members as the leader knows them. Another node's list may lack the latest change."""
-    async with open_node_client(given) as client:
-        for _ in range(RETRIES_MAX):
-            status, document = await ask(given, "GET", "/members")
-            if status >= 400:
+    for _ in range(RETRIES_MAX):
+        status, document = ask(given, "GET", "/members")
+        if status >= 400:
+            return status, document
+        for leader in (member for member in document["members"] if member["is_leader"]):
+            # Only the leader knows how far a member is behind.
+            if not leader["url"] or any(member["behind"] is not None for member in document["members"]):
                 return status, document
-            for leader in (member for member in document["members"] if member["is_leader"]):
-                # Only the leader knows how far a member is behind.
-                if not leader["url"] or any(member["behind"] is not None for member in document["members"]):
-                    return status, document
-                with suppress(httpx.TransportError):  # The leader may just have died.
-                    return await _ask_leader(client, "GET", f"{leader['url']}/members", None)
-            await trio.sleep(POLL_S)
+            with suppress(NoAnswer):  # The leader may just have died.
+                return _ask_leader(given, "GET", f"{leader['url']}/members", None)
+        time.sleep(POLL_S)
     return 503, {"detail": f"the node at {given.url} knows no leader that answers: read `problem` in its /status"}
 
 
-async def _until_voter(given: Namespace) -> tuple[int, dict[str, Any]]:
+def _until_voter(given: Namespace) -> tuple[int, dict[str, Any]]:
     """Wait until the new node may vote."""
-    with trio.move_on_after(given.timeout):
-        while True:
-            status, document = await ask(given, "GET", "/members")
-            found = [member for member in document.get("members", ()) if member["id"] == given.id]
-            # A predecessor with the same number is a voter, too, until the new node takes its place.
-            if [(member["role"], member["is_connected"]) for member in found] == [("voter", True)]:
-                return status, document
-            await trio.sleep(POLL_S)
+    deadline = time.monotonic() + given.timeout
+    while time.monotonic() < deadline:
+        status, document = ask(given, "GET", "/members")
+        found = [member for member in document.get("members", ()) if member["id"] == given.id]
+        # A predecessor with the same number is a voter, too, until the new node takes its place.
+        if [(member["role"], member["is_connected"]) for member in found] == [("voter", True)]:
+            return status, document
+        time.sleep(POLL_S)
     return 504, {"detail": f"node {given.id} is a learner and still catches up: see `quartet raft member list`"}
 
 
-MEMBER: Final = Command("member", "List, add, replace and remove nodes of a running group.", _member, _arguments)
+MEMBER: Final = PlainCommand("member", "List, add, replace and remove nodes of a running group.", _member, _arguments)
 
 
 def _bump(text: str) -> int:
@@ -239,7 +236,7 @@ def _recover_arguments(parser: ArgumentParser) -> None:
     parser.epilog = "When to do this, and what comes after: /-/manual/raft/recovery#after-the-loss-of-a-majority"
 
 
-async def _recover(ctx: PluginContext, given: Namespace) -> int:
+def _recover(ctx: PlainContext, given: Namespace) -> int:
     """Make a node the only member of a new group with its data. Exit code 1 when its folder cannot be used."""
     if not given.yes:
         sys.stderr.write(
@@ -251,9 +248,7 @@ async def _recover(ctx: PluginContext, given: Namespace) -> int:
     from quartet_raft.storage import StorageError
 
     try:
-        last = await trio.to_thread.run_sync(
-            recover_alone, given.data_dir, given.id, secrets.token_hex(8), given.bump_revision
-        )
+        last = recover_alone(given.data_dir, given.id, secrets.token_hex(8), given.bump_revision)
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
@@ -264,6 +259,7 @@ async def _recover(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-RECOVER: Final = Command(
+RECOVER: Final = PlainCommand(
     "recover", "Continue with one node after losing a majority for good.", _recover, _recover_arguments
 )
+COMMANDS: Final = (MEMBER, RECOVER)

@@ -1,13 +1,12 @@
 """`/metrics` of one node, for Prometheus."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
 from pathlib import Path
-
-from prometheus_client import CollectorRegistry, ProcessCollector, generate_latest
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
-from prometheus_client.registry import Collector
+from typing import TYPE_CHECKING
 
 from host.api import Request, Response, Router
+from plugins.raft.process import prometheus
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.store import Store
@@ -15,10 +14,14 @@ from quartet_raft.health import Health
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.runner import NodeRunner
 
+if TYPE_CHECKING:
+    from prometheus_client.core import Metric
+    from prometheus_client.registry import Collector
+
 CONTENT_TYPE = b"text/plain; version=0.0.4; charset=utf-8"
 
 
-class _Node(Collector):
+class _Node:
     """Reads the node when Prometheus asks."""
 
     def __init__(self, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health) -> None:
@@ -27,7 +30,7 @@ class _Node(Collector):
         self._store = store
         self._transport = transport
 
-    def collect(self) -> Iterable[Metric]:
+    def collect(self) -> Iterable["Metric"]:
         """Provide the metrics for the registry."""
         node, storage = self._runner.node, self._runner.storage
         gauges: dict[str, tuple[str, float]] = {
@@ -50,7 +53,7 @@ class _Node(Collector):
             "leases": ("Leases in the store", self._store.lease_count),
         }
         for name, (text, value) in gauges.items():
-            yield GaugeMetricFamily(f"quartet_raft_{name}", text, value)
+            yield prometheus.GaugeMetricFamily(f"quartet_raft_{name}", text, value)
         counters = {
             "fsyncs": ("Batches written to the log", storage.syncs),
             "fsync_seconds": ("Time spent on writing those batches", storage.sync_s),
@@ -60,29 +63,33 @@ class _Node(Collector):
             "snapshots_damaged": ("Snapshots that were replaced for their damage", len(self._runner.snapshots.damages)),
         }
         for name, (text, value) in counters.items():
-            yield CounterMetricFamily(f"quartet_raft_{name}", text, value)
+            yield prometheus.CounterMetricFamily(f"quartet_raft_{name}", text, value)
         health = self._health
         text = "1 while the node cannot commit or catch up; /status says why"
-        yield GaugeMetricFamily("quartet_raft_is_stalled", text, int(bool(health.problem)))
+        yield prometheus.GaugeMetricFamily("quartet_raft_is_stalled", text, int(bool(health.problem)))
         text = "For how long the disk has finished no write that waits"
-        yield GaugeMetricFamily("quartet_raft_disk_wait_seconds", text, health.disk_wait_s)
+        yield prometheus.GaugeMetricFamily("quartet_raft_disk_wait_seconds", text, health.disk_wait_s)
         text = "How long this leader's last advance of the lease clock took, rounded down to 0.1 s"
-        yield GaugeMetricFamily("quartet_raft_lease_commit_seconds", text, health.lease_commit_s)
-        yield CounterMetricFamily("quartet_raft_leader_changes", "Leaders seen", health.leader_changes)
+        yield prometheus.GaugeMetricFamily("quartet_raft_lease_commit_seconds", text, health.lease_commit_s)
+        yield prometheus.CounterMetricFamily("quartet_raft_leader_changes", "Leaders seen", health.leader_changes)
         if (comparison := self._runner.comparison) is not None:
             text = "1 while the state of this node or another differs; /status says which"
-            yield GaugeMetricFamily("quartet_raft_state_differs", text, int(bool(comparison.differences())))
+            yield prometheus.GaugeMetricFamily("quartet_raft_state_differs", text, int(bool(comparison.differences())))
             text = "The entry at which this node's own state was found to differ, or 0"
-            yield GaugeMetricFamily("quartet_raft_differs_at_index", text, comparison.differences().get(node.id, 0))
+            yield prometheus.GaugeMetricFamily(
+                "quartet_raft_differs_at_index", text, comparison.differences().get(node.id, 0)
+            )
             text = "The last entry at which a majority had this node's state"
-            yield GaugeMetricFamily("quartet_raft_agreed_index", text, comparison.agreed_index)
+            yield prometheus.GaugeMetricFamily("quartet_raft_agreed_index", text, comparison.agreed_index)
             text = "Time spent on hashing the state"
-            yield CounterMetricFamily("quartet_raft_hash_seconds", text, comparison.cost_total_s)
-        connected = GaugeMetricFamily("quartet_raft_peer_connected", "1 while a peer can be reached", labels=["peer"])
+            yield prometheus.CounterMetricFamily("quartet_raft_hash_seconds", text, comparison.cost_total_s)
+        connected = prometheus.GaugeMetricFamily(
+            "quartet_raft_peer_connected", "1 while a peer can be reached", labels=["peer"]
+        )
         for number, is_there in self._transport.connected().items():
             connected.add_metric([str(number)], int(is_there))
         yield connected
-        behind = GaugeMetricFamily(
+        behind = prometheus.GaugeMetricFamily(
             "quartet_raft_peer_behind", "Entries a peer lacks, as its leader knows", labels=["peer"]
         )
         for member, progress in node.progress.items():
@@ -90,21 +97,21 @@ class _Node(Collector):
         yield behind
 
 
-class CertificateExpiries(Collector):
+class CertificateExpiries:
     """When the certificates in use expire. The metric has the name of the host's, so one alert covers both."""
 
     def __init__(self, of_peer_port: Mapping[Path, float]) -> None:
         self._of_peer_port = of_peer_port
         self.of_client_port: dict[Path, float] = {}
 
-    def collect(self) -> Iterable[Metric]:
+    def collect(self) -> Iterable["Metric"]:
         """Provide the metrics for the registry."""
         earliest = dict(self._of_peer_port)
         for file, expiry_s in self.of_client_port.items():
             # Both ports may use one file, and each loads it in its own time.
             earliest[file] = min(expiry_s, earliest.get(file, expiry_s))
         text = "The earliest expiry in a file of certificates that the node uses, in Unix time"
-        expiry = GaugeMetricFamily("quartet_certificate_expiry_timestamp_seconds", text, labels=["certfile"])
+        expiry = prometheus.GaugeMetricFamily("quartet_certificate_expiry_timestamp_seconds", text, labels=["certfile"])
         for file, expiry_s in earliest.items():
             expiry.add_metric([str(file)], expiry_s)
         yield expiry
@@ -116,33 +123,36 @@ def add_metrics(
     store: Store,
     transport: TcpTransport,
     health: Health,
-    collectors: Sequence[Collector],
+    collectors: Sequence["Collector"],
 ) -> None:
     """Add `GET /metrics`, with the node's own metrics and those of `collectors`."""
     _add_route(router, [_Node(runner, store, transport, health), *collectors])
 
 
-class _WaitingNode(Collector):
+class _WaitingNode:
     """A node that does not run yet knows only that it has no leader."""
 
-    def collect(self) -> Iterable[Metric]:
+    def collect(self) -> Iterable["Metric"]:
         """Provide the metrics for the registry."""
         for name in ("quartet_raft_has_leader", "etcd_server_has_leader"):
-            yield GaugeMetricFamily(name, "1 while the node knows a leader", 0)
+            yield prometheus.GaugeMetricFamily(name, "1 while the node knows a leader", 0)
 
 
-def add_waiting_metrics(router: Router, collectors: Sequence[Collector]) -> None:
+def add_waiting_metrics(router: Router, collectors: Sequence["Collector"]) -> None:
     """Add `GET /metrics` of a node that does not run yet, so that the alerts for a missing leader fire."""
     _add_route(router, [_WaitingNode(), *collectors])
 
 
-def _add_route(router: Router, collectors: Sequence[Collector]) -> None:
-    registry = CollectorRegistry()
-    # `etcdctl check datascale` reads `process_resident_memory_bytes`. These metrics need Linux's /proc.
-    ProcessCollector(registry=registry)
-    for collector in collectors:
-        registry.register(collector)
+def _add_route(router: Router, collectors: Sequence["Collector"]) -> None:
+    @cache
+    def registry() -> "prometheus.CollectorRegistry":
+        made = prometheus.CollectorRegistry()
+        # `etcdctl check datascale` reads `process_resident_memory_bytes`. These metrics need Linux's /proc.
+        prometheus.ProcessCollector(registry=made)
+        for collector in collectors:
+            made.register(collector)
+        return made
 
     @router.get("/metrics")
     async def metrics(request: Request) -> Response:
-        return Response(200, generate_latest(registry), [(b"content-type", CONTENT_TYPE)])
+        return Response(200, prometheus.generate_latest(registry()), [(b"content-type", CONTENT_TYPE)])

@@ -10,7 +10,18 @@ from urllib.parse import urlsplit
 
 import trio
 
-from host.api import ASGIApp, ClientDisconnected, HttpProblem, MutualTls, Receive, Scope, Send, send_problem, serve
+from host.api import (
+    ASGIApp,
+    ClientDisconnected,
+    HttpProblem,
+    MutualTls,
+    Receive,
+    Router,
+    Scope,
+    Send,
+    send_problem,
+    serve,
+)
 from plugins.raft.process.client_port import (
     PROBE_CONNECTIONS_MAX,
     ClientPort,
@@ -26,11 +37,12 @@ from plugins.raft.process.etcd.metrics import EtcdMetrics
 from plugins.raft.process.etcd.operating import Operating
 from plugins.raft.process.etcd.room import Room, hold_body
 from plugins.raft.process.gate import CALL_GRACE_S, Gate
-from plugins.raft.process.http import listen, make_app, waiting_app
+from plugins.raft.process.http import BODY_BYTES_MAX, RunningApp, listen, waiting_app
 from plugins.raft.process.login import Login
 from plugins.raft.process.metrics import CertificateExpiries
+from plugins.raft.process.probes import add_probes
+from plugins.raft.process.short_log import snapshot_before_stop, snapshot_when_quiet
 from plugins.raft.process.store_client import StoreClient
-from plugins.raft.process.store_routes import BODY_BYTES_MAX
 from plugins.raft.process.upkeep import run_upkeep
 from plugins.raft.process.watch import Feed
 from plugins.raft.receipts import ReceiptSessions
@@ -82,9 +94,12 @@ class NodeProcess(Replica):
         if isinstance(self._gateway, Gateway):
             self._gateway.service.locks.stop()
         self._gate.stop()
-        if self._drained is not None:
-            with trio.move_on_after(DRAIN_S):
-                await self._drained.wait()
+        async with trio.open_nursery() as nursery:
+            if self.runner is not None:
+                nursery.start_soon(snapshot_before_stop, self.runner)
+            if self._drained is not None:
+                with trio.move_on_after(DRAIN_S):
+                    await self._drained.wait()
 
     async def _listen(self, nursery: trio.Nursery) -> dict[str, Any]:
         """As a replica does, and for HTTP."""
@@ -155,17 +170,10 @@ class NodeProcess(Replica):
         client = StoreClient(self, self._store)
         self._gateway = gateway = Gateway(client, self._feed, member, self.health, login, calls, self._gate.meters)
         etcd_metrics = EtcdMetrics(self, gateway.service)
-        app = make_app(
-            runner,
-            self._store,
-            self._feed,
-            members,
-            self.directory,
-            self.transport,
-            options,
-            self.health,
-            [etcd_metrics, self._expiries],
-        )
+        router = Router(checks_inputs=True)
+        add_probes(router, runner, self._store, self.transport, self.health, [etcd_metrics, self._expiries])
+        app = RunningApp(router)
+        nursery.start_soon(app.complete, runner, self._store, self._feed, members, self.directory, options)
         limited = partial(_serve_within, gateway.service.requests, gateway.service.answers, app)
         self._app = limited if login is None else behind_login(limited, login)
         self.has_group.set()
@@ -173,6 +181,7 @@ class NodeProcess(Replica):
         nursery.start_soon(etcd_metrics.run)
         nursery.start_soon(self._feed.run)
         nursery.start_soon(self._gate.run)
+        nursery.start_soon(snapshot_when_quiet, runner)
         nursery.start_soon(run_upkeep, runner, self._store, self._limits, self.health)
 
 

@@ -1,21 +1,22 @@
 """What monitoring asks of a node: `/status`, `/livez`, `/readyz` and `/metrics`."""
 
 from collections.abc import Callable, Sequence
-from typing import Any, Final
-
-from prometheus_client.registry import Collector
+from typing import TYPE_CHECKING, Any, Final
 
 from host.api import HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
-from plugins.raft.lab.view.state_document import ROLES
 from plugins.raft.process.etcd.checks import LIVE_CHECKS, READY_CHECKS, ProbeQuery, checks_response, read_query
 from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX
 from plugins.raft.process.metrics import add_metrics, add_waiting_metrics
 from quartet_raft.core.configuration import number_of
+from quartet_raft.core.effects import Role
 from quartet_raft.core.store import Store
 from quartet_raft.health import Health
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner, NodeStopped
+
+if TYPE_CHECKING:
+    from prometheus_client.registry import Collector
 
 READY_TIMEOUT_S: Final = 0.9
 """Below the one second that Kubernetes gives a probe by default."""
@@ -28,7 +29,7 @@ def add_probes(
     store: Store,
     transport: TcpTransport,
     health: Health,
-    collectors: Sequence[Collector],
+    collectors: Sequence["Collector"],
 ) -> None:
     """Add all of them to a router. `collectors` have further metrics."""
     add_metrics(router, runner, store, transport, health, collectors)
@@ -53,7 +54,7 @@ def add_probes(
 
 
 def add_waiting_probes(
-    router: Router, number: int, problem: Callable[[], str], collectors: Sequence[Collector]
+    router: Router, number: int, problem: Callable[[], str], collectors: Sequence["Collector"]
 ) -> None:
     """Add `/livez`, `/readyz` and `/metrics` of a node that does not run yet. `problem` says why."""
     add_waiting_metrics(router, collectors)
@@ -125,7 +126,7 @@ def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health) ->
     node = runner.node
     return {
         "id": number_of(node.id),
-        "role": ROLES[node.role],
+        "role": Role(node.role).name.lower(),
         "term": node.term,
         "leader": number_of(node.leader),
         "commit": node.commit_index,

@@ -32,14 +32,13 @@ from plugins.raft.kv_routes import (
     session_of,
     wants_stale,
 )
+from plugins.raft.process.http import BODY_BYTES_MAX
 from plugins.raft.process.watch import STEPS_MAX, Change, Feed
 from quartet_raft.core import kv
 from quartet_raft.core.store import TIMED_CHANGES, Changes, Store, Write, encode_changes
 from quartet_raft.network.options import VALUE_BYTES_MAX
 from quartet_raft.requests import NotTaken
 
-BODY_BYTES_MAX: Final = 8 * 1024 * 1024
-"""JSON may write a byte as six."""
 LIST_MAX: Final = 1000
 LIST_BYTES_MAX: Final = 8 * 1024 * 1024
 CHANGES_MAX: Final = 128

@@ -224,12 +224,16 @@ class Keyspace:
             self.listener.changed(key, None)
         return True
 
-    def load(self, key: bytes, stamped: bytes, lease: int) -> None:
-        """Hold a stamped value, without a change in the history."""
+    def load(self, key: bytes, stamped: bytes) -> None:
+        """Hold a stamped value that has no lease, without a change in the history."""
         self.values.put(key, stamped)
         self._key_bytes += _key_bytes(key, stamped)
-        if lease:
-            self._attached.put(lease_owner(lease) + key, b"")
+
+    def load_all(self, values: Blocks, size_bytes: int, attached: Blocks) -> None:
+        """Hold these stamped values and no others. `size_bytes` is their length with that of their keys."""
+        self.values = values
+        self._key_bytes = size_bytes + len(values) * (KEY_OVERHEAD_BYTES - STAMP.size)
+        self._attached = attached
 
     def _detach(self, key: bytes, before: bytes) -> None:
         """Take a key's lease or lifetime away."""

@@ -10,6 +10,7 @@ from quartet_raft.core.store.checks import TTL_MS_MAX, check, is_read
 from quartet_raft.core.store.commands import REQUEST, Advance, Command, Configure, Limits, decode_command
 from quartet_raft.core.store.history import STAMP
 from quartet_raft.core.store.keyspace import KEY_OWNER, Keyspace, Listener
+from quartet_raft.core.store.loading import Loader
 from quartet_raft.core.store.ranges import read_range
 from quartet_raft.core.store.records import Compact, DeleteRange, Done, Put, Range, Request, Result, StoreError, Txn
 from quartet_raft.core.store.timers import timer_bytes
@@ -201,6 +202,16 @@ class Store(Keyspace):
 
     def restore(self, data: bytes) -> None:
         """Become the store that a snapshot was made of. Raises ValueError for any other bytes."""
-        snapshots.restore(self, data)
+        loader = self.open_loader()
+        loader.add(data)
+        self.restore_loaded(loader)
+
+    def open_loader(self) -> Loader:
+        """Takes a snapshot in parts, while the store goes on unchanged."""
+        return Loader()
+
+    def restore_loaded(self, loader: Loader) -> None:
+        """`restore` the parts that the loader has taken."""
+        loader.fill(self)
         if self.listener is not None:
             self.listener.replaced()

@@ -1,7 +1,7 @@
 """The store's snapshots. All numbers are little-endian.
 
 A snapshot is MAGIC and a head, then items: timers, keys, and the history. An item is its kind (1 byte), the lengths of
-its name and its body (4 bytes each), its name and its body.
+its name and its body (4 bytes each), its name and its body. `loading` reads it.
 
 Earlier releases wrote a store at revision 0 in the format of `kv.KeyValue`, which is still read. The end of a key's
 lifetime stands in it as a key with the prefix LIFETIMES.
@@ -17,10 +17,8 @@ from itertools import chain
 from typing import Final
 
 from quartet_raft.core.blocks import Block
-from quartet_raft.core.store.commands import Limits
-from quartet_raft.core.store.history import STAMP, Change
+from quartet_raft.core.store.history import Change
 from quartet_raft.core.store.keyspace import KEY_OWNER, OLD_STAMP, Keyspace
-from quartet_raft.core.store.timers import TIMER, Timers
 
 CHUNK_BYTES: Final = 256 * 1024
 CHUNK_KEYS: Final = 512
@@ -31,13 +29,13 @@ MAGIC: Final = b"\3\xff\xff\xff\xff\xff\xffQSTORE3"
 
 _OLD_ITEM: Final = struct.Struct("<BHI")
 _TIME: Final = struct.Struct("<q")
-_HEAD: Final = struct.Struct("<9q")
-_ITEM: Final = struct.Struct("<BII")
-_CHANGE: Final = struct.Struct("<qqI")
+HEAD: Final = struct.Struct("<9q")
+ITEM: Final = struct.Struct("<BII")
+CHANGE: Final = struct.Struct("<qqI")
 """The body of a change begins with its revision, its log index, and the length of the stamped value after it."""
 _ANNEX_HEAD: Final = struct.Struct("<4q")
 """The store's revision, the start of its history, the start of its traces, and the last compaction by a client."""
-_KEY, _TIMER, _HISTORY = range(3)
+KEY, TIMER_ITEM, HISTORY = range(3)
 
 Item = tuple[int, bytes, bytes]
 
@@ -51,7 +49,7 @@ def freeze(keys: Keyspace) -> Iterator[bytes]:
     else:
         changes, forgotten_index = [], keys.index()
     clock = (keys.timers.clock_ms, keys.timers.advances, keys.timers.renewals)
-    head = _HEAD.pack(keys.revision, keys.upgrade_index, history.compacted, forgotten_index, *keys.limits, *clock)
+    head = HEAD.pack(keys.revision, keys.upgrade_index, history.compacted, forgotten_index, *keys.limits, *clock)
     return chain(_chunks(MAGIC + head, _items(timers, values)), _history_chunks(changes))
 
 
@@ -65,14 +63,14 @@ def _items_in(frozen: tuple[Block, ...]) -> Iterator[tuple[bytes, bytes]]:
 
 def _items(timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]]) -> Iterator[Item]:
     for owner, timer in timers:
-        yield _TIMER, owner, timer
+        yield TIMER_ITEM, owner, timer
     for key, stamped in values:
-        yield _KEY, key, stamped
+        yield KEY, key, stamped
 
 
 def _history_chunks(changes: list[Change]) -> Iterator[bytes]:
     """The history in parts. Each snapshot repeats all of it, so its items are written in one loop."""
-    pack_item, pack_change, head_bytes = _ITEM.pack, _CHANGE.pack, _CHANGE.size
+    pack_item, pack_change, head_bytes = ITEM.pack, CHANGE.pack, CHANGE.size
     changes.reverse()
     while changes:
         parts: list[bytes] = []
@@ -81,7 +79,7 @@ def _history_chunks(changes: list[Change]) -> Iterator[bytes]:
             revision, index, key, after, before = changes.pop()
             key_size, after_size = len(key), len(after)
             body_size = head_bytes + after_size + len(before)
-            parts += (pack_item(_HISTORY, key_size, body_size), key, pack_change(revision, index, after_size))
+            parts += (pack_item(HISTORY, key_size, body_size), key, pack_change(revision, index, after_size))
             parts += (after, before)
             size += key_size + body_size
             if size >= CHUNK_BYTES:
@@ -92,21 +90,12 @@ def _history_chunks(changes: list[Change]) -> Iterator[bytes]:
 def _chunks(first: bytes, items: Iterator[Item]) -> Iterator[bytes]:
     parts, size = [first], 0
     for kind, name, body in items:
-        parts += (_ITEM.pack(kind, len(name), len(body)), name, body)
+        parts += (ITEM.pack(kind, len(name), len(body)), name, body)
         size += len(name) + len(body)
         if size >= CHUNK_BYTES or len(parts) >= 3 * CHUNK_KEYS:
             yield b"".join(parts)
             parts, size = [], 0
     yield b"".join(parts)
-
-
-def restore(keys: Keyspace, data: bytes) -> None:
-    """Replace all of the store by a snapshot. Raises ValueError for any other bytes."""
-    keys.clear()
-    try:
-        (_restore if data.startswith(MAGIC) else _restore_old)(keys, data)
-    except struct.error:
-        raise ValueError("a snapshot of the store is cut short") from None
 
 
 def annex_of(keys: Keyspace) -> bytes:
@@ -132,37 +121,25 @@ def restore_annex(keys: Keyspace, data: bytes) -> None:
         raise ValueError("the annex of a snapshot of the store is cut short") from None
 
 
-def _read_items(data: bytes, at: int, head: struct.Struct) -> Iterator[Item]:
+def _read_old_items(data: bytes) -> Iterator[tuple[bytes, bytes]]:
+    at = 0
     while at < len(data):
-        kind, name_size, body_size = head.unpack_from(data, at)
-        middle = at + head.size + name_size
-        at = middle + body_size
-        if at > len(data):
-            raise struct.error("an item is cut short")
-        yield kind, data[middle - name_size : middle], data[middle:at]
+        middle = at + _OLD_ITEM.size
+        if middle <= len(data):
+            _, name_size, body_size = _OLD_ITEM.unpack_from(data, at)
+            middle += name_size
+            at = middle + body_size
+        if max(middle, at) > len(data):
+            raise ValueError("a snapshot of the store is cut short")
+        yield data[middle - name_size : middle], data[middle:at]
 
 
-def _restore_old(keys: Keyspace, data: bytes) -> None:
+def restore_old(keys: Keyspace, data: bytes) -> None:
+    """Replace all of the store by a snapshot in the format of `kv.KeyValue`. Raises ValueError for any other bytes."""
+    keys.clear()
     keys.history.clear(-1, keys.index())
-    for _, key, value in _read_items(data, 0, _OLD_ITEM):
+    for key, value in _read_old_items(data):
         if key.startswith(LIFETIMES) and len(value) == _TIME.size:
             keys.timers.set(KEY_OWNER + key[len(LIFETIMES) :], 0, *_TIME.unpack(value))
         else:
-            keys.load(key, OLD_STAMP + value, 0)
-
-
-def _restore(keys: Keyspace, data: bytes) -> None:
-    keys.revision, keys.upgrade_index, compacted, forgotten_index, *rest = _HEAD.unpack_from(data, len(MAGIC))
-    keys.history.clear(compacted, forgotten_index)
-    keys.limits, keys.timers = Limits(*rest[:2]), Timers(*rest[2:])
-    for kind, name, body in _read_items(data, len(MAGIC) + _HEAD.size, _ITEM):
-        if kind == _KEY:
-            keys.load(name, body, STAMP.unpack_from(body)[3])
-        elif kind == _TIMER:
-            keys.timers.set(name, *TIMER.unpack(body))
-        elif kind == _HISTORY:
-            revision, index, size = _CHANGE.unpack_from(body)
-            middle = _CHANGE.size + size
-            keys.history.add((revision, index, name, body[_CHANGE.size : middle], body[middle:]))
-        else:
-            raise ValueError(f"a snapshot of the store holds an item of the unknown kind {kind}")
+            keys.load(key, OLD_STAMP + value)

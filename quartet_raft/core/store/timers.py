@@ -41,12 +41,13 @@ def timer_bytes(owner: bytes) -> int:
 class Timers:
     """Timers by the name of their owner."""
 
-    __slots__ = ("_running", "_timers", "_waiting", "advances", "clock_ms", "renewals", "size_bytes")
+    __slots__ = ("_loaded", "_running", "_timers", "_waiting", "advances", "clock_ms", "renewals", "size_bytes")
 
     def __init__(self, clock_ms: int = 0, advances: int = 0, renewals: int = 0) -> None:
         self._timers = Blocks()
         self._running = Blocks()
         self._waiting = Blocks()
+        self._loaded: tuple[list[bytes], list[bytes]] = ([], [])
         self.clock_ms = clock_ms
         self.advances = advances
         self.renewals = renewals
@@ -87,6 +88,20 @@ class Timers:
         self._timers.put(owner, TIMER.pack(ttl_ms, deadline_ms, renewal))
         (self._waiting if renewal else self._running).put(_sort_key(renewal or deadline_ms, owner), b"")
         self.size_bytes += timer_bytes(owner)
+
+    def load(self, timers: Block) -> None:
+        """Take the packed timers of new owners. `finish_loading` must follow. Raises struct.error."""
+        running, waiting = self._loaded
+        for owner, packed in timers.items():
+            _, deadline_ms, renewal = TIMER.unpack(packed)
+            (waiting if renewal else running).append(_sort_key(renewal or deadline_ms, owner))
+        self.size_bytes += sum(map(timer_bytes, timers))
+        self._timers.extend(timers)
+
+    def finish_loading(self) -> None:
+        """Put the loaded timers in the order of their deadlines and renewals."""
+        self._running, self._waiting = map(Blocks.of_names, self._loaded)
+        self._loaded = ([], [])
 
     def renew(self, owner: bytes, ttl_ms: int) -> None:
         """Let an owner live for `ttl_ms` from the next advance on."""

@@ -14,6 +14,7 @@ import pytest
 
 from host.cli import INTERRUPTED, main
 from host.commands import HELP, NAMES, Exit, command, command_line
+from host.commands.arguments import DECLARATIONS
 from host.commands.command_line import build_parser
 from host.commands.terminal import Terminal
 
@@ -90,7 +91,9 @@ def test_help_lists_every_command_and_exit_code(capsys: Capture) -> None:
 
 @pytest.mark.parametrize("name", NAMES)
 def test_examples_of_a_command_are_command_lines_that_parse(name: str) -> None:
-    for line in command(name).EXAMPLE.splitlines():
+    parser = ArgumentParser()
+    DECLARATIONS[name](parser)
+    for line in parser.epilog.splitlines()[1:]:
         words = line.partition(" > ")[0].split()
         assert words[0] == "quartet"
         arguments = build_parser(name).parse_args(words[1:])
@@ -244,7 +247,7 @@ def test_every_command_module_declares_what_the_parser_needs() -> None:
     for name in NAMES:
         assert HELP[name][0].islower()
         assert not HELP[name].endswith(".")
-        command(name).add_arguments(ArgumentParser())
+        assert callable(command(name).run)
 
 
 def test_the_entry_imports_nothing_so_that_ctrl_c_meets_its_guard() -> None:

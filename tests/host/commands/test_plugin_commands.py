@@ -80,7 +80,7 @@ def quartet(tmp_path: Path) -> Iterator[Any]:
         patch("host.loader.discovery.find_candidates", lambda **_: (candidates, [])),
         patch("host.loader.inventory.find_candidates", lambda **_: (candidates, [])),
         # Logs belong to whoever runs the tests.
-        patch("host.commands.of_plugin.configure_logging"),
+        patch("host.commands.with_context.configure_logging"),
     ):
         yield run
 
@@ -143,7 +143,7 @@ def test_a_built_in_plugins_help_needs_no_import_and_is_that_of_its_hooks(name, 
     quick = subprocess.run(words, capture_output=True, text=True, check=True)
     assert "argparse" in quick.stderr
     assert " trio" not in quick.stderr
-    with patch("host.commands.plugin_help.built_in_parser", return_value=None), pytest.raises(SystemExit):
+    with patch("host.commands.of_plugin.listing_of", return_value=None), pytest.raises(SystemExit):
         main([name, "--help"])
     assert quick.stdout == capsys.readouterr().out, f"bring plugins/{name}/help.toml up to date"
 

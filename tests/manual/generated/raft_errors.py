@@ -6,7 +6,7 @@ from typing import Final, get_args
 
 from host.api import HttpProblem, OutcomeUnknown
 from plugins.raft.kv_client import problem_of
-from plugins.raft.process.http import problem_of_members
+from plugins.raft.process.store_app import problem_of_members
 from quartet_raft import MembershipError, NotTaken
 from quartet_raft.core.effects import Reason
 from tests.manual.generated.tools.calls import files_in

@@ -17,7 +17,7 @@ def run(tmp_path: Path, *words: str) -> int:
     settings = (f"data.dir={tmp_path}", f"postgres.url=postgresql://{CLOSED}/x", f"redis.url=redis://{CLOSED}")
     options = [word for setting in settings for word in ("--set", setting)]
     # Logs belong to whoever runs the tests.
-    with patch("host.commands.of_plugin.configure_logging"):
+    with patch("host.commands.with_context.configure_logging"):
         return main(["liveboard", *words, "--config", str(tmp_path / "empty.toml"), *options])
 
 

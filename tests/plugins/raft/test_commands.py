@@ -10,7 +10,6 @@ from io import StringIO
 from pathlib import Path
 
 import pytest
-import trio
 
 from plugins.raft import quartet_commands
 from plugins.raft.lab.api.rule_routes import bout
@@ -24,7 +23,7 @@ def quartet(*words: str) -> subprocess.CompletedProcess[str]:
     command.arguments(parser)
     with redirect_stdout(StringIO()) as out, redirect_stderr(StringIO()) as err:
         try:
-            code = trio.run(command.run, None, parser.parse_args(words[1:]))
+            code = command.run(None, parser.parse_args(words[1:]))
         except SystemExit as error:
             code = error.code
     return subprocess.CompletedProcess(words, code, out.getvalue(), err.getvalue())

@@ -5,9 +5,9 @@ import socket
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-import structlog
 import trio
 
+from host.base.loggers import get_logger
 from host.base.tls import renewal
 from host.descriptors import ASGIApp
 from host.http.server.accept_balance import AcceptBalance
@@ -22,7 +22,7 @@ from host.http.server.native.tls_wire import TlsWire
 from host.http.server.native.watch import OpenConnections, run_clocks, run_leaver_search
 from host.http.watched_socket import SocketWatch
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # What is spoken over TLS.
 PROTOCOLS = ("h2", "http/1.1")

@@ -5,9 +5,9 @@ import socket
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 
-import structlog
 import trio
 
+from host.base.loggers import get_logger
 from host.http.server.native import handshake
 from host.http.server.native.connection import LEAVE_S, LINGER_S, Address, Connection
 from host.http.server.native.http2 import Http2Session
@@ -17,7 +17,7 @@ from host.http.server.native.response import DISCARDED_BYTES_MAX, Http1Cycle
 from host.http.server.native.server_state import ServerState, run_guarded
 from host.http.server.native.websocket import WebSocket
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # In a request's scope. After an app has called it, the app is cancelled as soon as its client leaves.
 CANCEL_AT_DISCONNECT = "quartet.cancel_at_disconnect"

@@ -10,9 +10,9 @@ This module starts the apps, ends the connection and enforces the limits:
 
 import math
 
-import structlog
 import trio
 
+from host.base.loggers import get_logger
 from host.descriptors import ASGIApp
 from host.http.server.limits import KIB, MIB
 from host.http.server.native.connection import LINGER_S, Connection
@@ -26,7 +26,7 @@ from host.http.server.native.http2_unary import UnaryHandler, UnaryStream
 from host.http.server.native.http2_writer import FrameWriter
 from host.http.server.native.request import Refusal, Request
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # Parsed at a time, because one read can hold thousands of tiny frames.
 _SLICE_BYTES = 16 * KIB

@@ -7,10 +7,10 @@ connection's window. Only then can the frame fail for its stream, so the other s
 import struct
 from collections.abc import Callable
 
-import structlog
 import trio
 from hpack import Decoder, HPACKError, OversizedHeaderListError
 
+from host.base.loggers import get_logger
 from host.http.server.limits import Limits
 from host.http.server.native import http2_frames as frames
 from host.http.server.native.http2_frames import (
@@ -31,7 +31,7 @@ from host.http.server.native.http2_stream import StreamWire
 from host.http.server.native.http2_unary import UnaryStream
 from host.http.server.native.http2_writer import FrameWriter
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # We decode so many times the header list that we announce, to answer 431 and keep the connection (§10.5.1).
 _HEADER_LIST_TOLERANCE = 4

@@ -4,16 +4,16 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import structlog
 import trio
 
+from host.base.loggers import get_logger
 from host.http.server.native import http2_frames as frames
 from host.http.server.native.http2_frames import FRAME_BYTES_MAX, INT31_MAX, ErrorCode, Http2StreamError
 from host.http.server.native.http2_request import MalformedRequest
 from host.http.server.native.http2_states import STREAM_WINDOW_BYTES, ReceiveWindow, State, StreamTable
 from host.http.server.native.http2_writer import FrameWriter
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # DATA frames that are written in one call.
 _FRAMES_PER_WRITE = 8

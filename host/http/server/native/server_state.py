@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from wsgiref.handlers import format_date_time
 
-import structlog
 import trio
 
 from host.asgi import ClientDisconnected
+from host.base.loggers import get_logger
 from host.base.redaction import redact_path
 from host.base.tls.failures import HandshakeLog
 from host.descriptors import ASGIApp, Receive, Scope, Send
@@ -19,7 +19,7 @@ from host.http.server.engine import AnswerAborted
 from host.http.server.limits import Limits
 from host.http.server.native.header_lines import HeaderLines
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # WebSockets written to in one go before others have their turn.
 _WRITES_PER_TURN = 64

@@ -3,14 +3,14 @@
 import socket
 from typing import NoReturn
 
-import structlog
 import trio
 
+from host.base.loggers import get_logger
 from host.base.ticks import next_tick
 from host.http.server.native.http1 import HttpConnection
 from host.http.server.native.server_state import ServerState
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # By the number of the socket.
 OpenConnections = dict[int, HttpConnection]

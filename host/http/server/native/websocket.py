@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any, Literal
 
-import structlog
 import trio
 from websockets.exceptions import InvalidHeader, NegotiationError
 from websockets.extensions.permessage_deflate import PerMessageDeflate, ServerPerMessageDeflateFactory
@@ -18,6 +17,7 @@ from websockets.headers import build_extension, parse_extension
 from websockets.typing import ExtensionName
 
 from host.asgi import frames
+from host.base.loggers import get_logger
 from host.descriptors import Message, Scope, WebSocketPolicy
 from host.http.server.native.carrier import Carrier
 from host.http.server.native.cycle import RequestResponseCycle
@@ -25,7 +25,7 @@ from host.http.server.native.request import Refusal, Request
 from host.http.server.native.send_queue import SendQueue
 from host.http.server.native.server_state import run_guarded
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+log = get_logger("quartet.http")
 
 # How long an app may work on after it could read that its peer is gone.
 LEAVE_S = 2.0

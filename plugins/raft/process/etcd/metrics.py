@@ -2,18 +2,18 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import accumulate
-from typing import Final
-
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
-from prometheus_client.registry import Collector
-from prometheus_client.utils import floatToGoString
+from typing import TYPE_CHECKING, Final
 
 from host.api import Durations
+from plugins.raft.process import prometheus
 from plugins.raft.process.etcd.errors import CODE_NAMES
 from plugins.raft.process.etcd.schema import METHODS
 from plugins.raft.process.etcd.service import Service
 from quartet_raft.network.round_trips import RoundTrips
 from quartet_raft.replica import Replica
+
+if TYPE_CHECKING:
+    from prometheus_client.core import Metric
 
 _CALL_LABELS: Final = ("grpc_type", "grpc_service", "grpc_method")
 _DUPLEX: Final = ("watch", "lease/keepalive")
@@ -21,7 +21,7 @@ _UNTIMED: Final = ("lock/lock", "election/campaign")
 """These calls wait for other clients, so their durations would raise the alert for slow calls on a healthy node."""
 
 
-class EtcdMetrics(Collector):
+class EtcdMetrics:
     """Reads a running node when Prometheus asks. `run` first."""
 
     def __init__(self, replica: Replica, service: Service) -> None:
@@ -38,35 +38,37 @@ class EtcdMetrics(Collector):
         """Measure the round trips to the peers until cancelled."""
         await self._round_trips.run()
 
-    def collect(self) -> Iterable[Metric]:
+    def collect(self) -> Iterable["Metric"]:
         """Provide the metrics for the registry."""
         yield from self._of_node()
         yield from self._of_peers()
         yield from self._of_calls()
 
-    def _of_node(self) -> Iterable[Metric]:
+    def _of_node(self) -> Iterable["Metric"]:
         client = self._service.client
         has_leader = int(self._service.member.has_leader)
-        yield GaugeMetricFamily("etcd_server_has_leader", "1 while the node knows a leader", has_leader)
-        yield CounterMetricFamily("etcd_server_leader_changes_seen", "Leaders seen", self._health.leader_changes)
+        yield prometheus.GaugeMetricFamily("etcd_server_has_leader", "1 while the node knows a leader", has_leader)
+        yield prometheus.CounterMetricFamily(
+            "etcd_server_leader_changes_seen", "Leaders seen", self._health.leader_changes
+        )
         text = "Writes of etcd's API that got no result from the log"
-        yield CounterMetricFamily("etcd_server_proposals_failed", text, client.failed_writes)
+        yield prometheus.CounterMetricFamily("etcd_server_proposals_failed", text, client.failed_writes)
         text = "The size at which the store refuses writes"
-        yield GaugeMetricFamily("etcd_server_quota_backend_bytes", text, client.store.limits.quota_bytes)
+        yield prometheus.GaugeMetricFamily("etcd_server_quota_backend_bytes", text, client.store.limits.quota_bytes)
         text = "The size of the store, as the quota counts it"
-        yield GaugeMetricFamily("etcd_mvcc_db_total_size_in_bytes", text, client.store.size_bytes)
+        yield prometheus.GaugeMetricFamily("etcd_mvcc_db_total_size_in_bytes", text, client.store.size_bytes)
         text = "The same size, because the quota counts no free space"
-        yield GaugeMetricFamily("etcd_mvcc_db_total_size_in_use_in_bytes", text, client.store.size_bytes)
+        yield prometheus.GaugeMetricFamily("etcd_mvcc_db_total_size_in_use_in_bytes", text, client.store.size_bytes)
         text = "Time to write and fsync one batch of the log"
-        fsyncs = HistogramMetricFamily("etcd_disk_wal_fsync_duration_seconds", text, labels=[])
+        fsyncs = prometheus.HistogramMetricFamily("etcd_disk_wal_fsync_duration_seconds", text, labels=[])
         _add_durations(fsyncs, [], self._storage.sync_durations)
         yield fsyncs
 
-    def _of_peers(self) -> Iterable[Metric]:
+    def _of_peers(self) -> Iterable["Metric"]:
         text = "Messages to a peer that could not be sent"
-        failures = CounterMetricFamily("etcd_network_peer_sent_failures", text, labels=["To"])
+        failures = prometheus.CounterMetricFamily("etcd_network_peer_sent_failures", text, labels=["To"])
         text = "Smoothed time for a message to a peer and back"
-        round_trips = HistogramMetricFamily("etcd_network_peer_round_trip_time_seconds", text, labels=["To"])
+        round_trips = prometheus.HistogramMetricFamily("etcd_network_peer_round_trip_time_seconds", text, labels=["To"])
         for number in self._transport.numbers:
             # etcdctl and etcd's labels write a member's id in hexadecimal.
             labels = [f"{number:x}"]
@@ -76,11 +78,11 @@ class EtcdMetrics(Collector):
         yield failures
         yield round_trips
 
-    def _of_calls(self) -> Iterable[Metric]:
+    def _of_calls(self) -> Iterable["Metric"]:
         text = "gRPC calls that have ended, by their status"
-        handled = CounterMetricFamily("grpc_server_handled", text, labels=[*_CALL_LABELS, "grpc_code"])
+        handled = prometheus.CounterMetricFamily("grpc_server_handled", text, labels=[*_CALL_LABELS, "grpc_code"])
         text = "Time from the start of a gRPC call to its end"
-        handling = HistogramMetricFamily("grpc_server_handling_seconds", text, labels=_CALL_LABELS)
+        handling = prometheus.HistogramMetricFamily("grpc_server_handling_seconds", text, labels=_CALL_LABELS)
         for path, meter in self._service.meters.items():
             name = METHODS[path][0]
             _, service, method = path.split("/")
@@ -100,7 +102,7 @@ class EtcdMetrics(Collector):
         return "server_stream" if self._service.calls[name].is_stream else "unary"
 
 
-def _add_durations(histogram: HistogramMetricFamily, labels: Sequence[str], durations: Durations) -> None:
-    bounds = [*map(floatToGoString, durations.bounds_s), "+Inf"]
+def _add_durations(histogram: "prometheus.HistogramMetricFamily", labels: Sequence[str], durations: Durations) -> None:
+    bounds = [*map(prometheus.floatToGoString, durations.bounds_s), "+Inf"]
     buckets = list(zip(bounds, accumulate(durations.counts), strict=True))
     histogram.add_metric(labels, buckets, durations.sum_s)

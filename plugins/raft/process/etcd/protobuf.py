@@ -31,8 +31,9 @@ _RENEWAL_FACTOR: Final = 8
 _DELETE: Final = 1
 _TABLE_BITS: Final = 14
 _TABLE_SIZE: Final = 1 << _TABLE_BITS
-_VARINTS: Final = [bytes((low | 0x80, high) if high else (low,)) for high in range(1 << 7) for low in range(1 << 7)]
-_LOW_BITS: Final = [bytes((low | 0x80, high | 0x80)) for high in range(1 << 7) for low in range(1 << 7)]
+_BYTES: Final = [bytes((number,)) for number in range(256)]
+_VARINTS: Final = _BYTES[:128] + [low + high for high in _BYTES[1:128] for low in _BYTES[128:]]
+_LOW_BITS: Final = [low + high for high in _BYTES[128:] for low in _BYTES[128:]]
 """The first two bytes of a longer varint."""
 _STAMP_BYTES: Final = STAMP.size
 _unpack_stamp: Final = STAMP.unpack_from

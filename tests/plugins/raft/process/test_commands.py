@@ -5,12 +5,11 @@ from argparse import ArgumentParser, ArgumentTypeError
 from pathlib import Path
 from zlib import crc32
 
-import httpx
 import pytest
 
-from host.api import Command
+from host.api import PlainCommand
 from plugins.raft.lab_commands import LAB
-from plugins.raft.process import backup_commands, member_commands
+from plugins.raft.process import backup_commands
 from plugins.raft.process.backup_commands import BACKUP, IMPORT, RESTORE
 from plugins.raft.process.command import NODE, secret_of
 from plugins.raft.process.etcd import copying
@@ -18,7 +17,7 @@ from plugins.raft.process.member_commands import MEMBER, RECOVER
 from quartet_raft.core.store import Limits
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head
 from tests.closed_port import CLOSED
-from tests.plugins.raft.process.kit import run
+from tests.plugins.raft.process.kit import run, run_against
 from tests.plugins.raft.process.nodes import nodes_in
 
 EMPTY_BACKUP = encode_head(1, 1, b"") + encode_crc(crc32(encode_head(1, 1, b"")))
@@ -64,22 +63,18 @@ async def test_recover_says_to_stop_a_running_node(tmp_path: Path, capsys: pytes
 
 
 @pytest.mark.parametrize(("command", "word"), [(MEMBER, "list"), (BACKUP, "file"), (LAB, "state")])
-async def test_url_without_a_scheme_is_refused(command: Command, word: str, capsys: pytest.CaptureFixture[str]) -> None:
+async def test_url_without_a_scheme_is_refused(
+    command: PlainCommand, word: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     with pytest.raises(SystemExit, match="2"):
         await run(command, word, f"--url={CLOSED}")
     assert "must begin with http:// or https://" in capsys.readouterr().err
 
 
-async def back_up(file: Path, answer: httpx.Response, monkeypatch: pytest.MonkeyPatch) -> int:
-    client = httpx.AsyncClient(transport=httpx.MockTransport(lambda request: answer))
-    monkeypatch.setattr(backup_commands, "open_node_client", lambda given: client)
-    return await run(BACKUP, file, "--url", f"http://{CLOSED}")
-
-
 async def test_backup_syncs_its_folder_after_the_rename(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     synced: list[Path] = []
     monkeypatch.setattr(backup_commands, "sync_folder", lambda folder: synced.extend(folder.iterdir()))
-    assert await back_up(tmp_path / "backup", httpx.Response(200, content=EMPTY_BACKUP), monkeypatch) == 0
+    assert await run_against(EMPTY_BACKUP, BACKUP, tmp_path / "backup") == 0
     assert synced == [tmp_path / "backup"]
 
 
@@ -89,8 +84,7 @@ async def test_backup_reports_endless_redirects(
 ) -> None:
     if has_leftover:
         (tmp_path / "backup.part").write_bytes(EMPTY_BACKUP)
-    redirect = httpx.Response(307, headers={"location": f"http://{CLOSED}/backup"})
-    assert await back_up(tmp_path / "backup", redirect, monkeypatch) == 1
+    assert await run_against("", BACKUP, tmp_path / "backup") == 1
     assert "5 redirects reached no leader" in capsys.readouterr().err
     assert not (tmp_path / "backup").exists()
 
@@ -108,7 +102,7 @@ async def test_only_its_owner_reads_a_backup(
 ) -> None:
     if has_leftover:
         (tmp_path / "backup.part").touch(0o644)
-    assert await back_up(tmp_path / "backup", httpx.Response(200, content=EMPTY_BACKUP), monkeypatch) == 0
+    assert await run_against(EMPTY_BACKUP, BACKUP, tmp_path / "backup") == 0
     assert (tmp_path / "backup").stat().st_mode & 0o777 == 0o600
 
 
@@ -167,7 +161,7 @@ async def test_new_data_folder_is_synced_in_its_parent(
     ],
 )
 def test_url_whose_port_would_wrap_round_is_refused(
-    command: Command, words: str, capsys: pytest.CaptureFixture[str]
+    command: PlainCommand, words: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     parser = ArgumentParser()
     command.arguments(parser)
@@ -183,9 +177,7 @@ async def test_redirect_whose_port_would_wrap_round_is_not_followed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as own:
-        redirect = httpx.Response(307, headers={"location": f"http://127.0.0.1:{own.getsockname()[1] + 65_536}/"})
-        assert await back_up(tmp_path / "backup", redirect, monkeypatch) == 1
-        client = httpx.AsyncClient(transport=httpx.MockTransport(lambda request: redirect))
-        monkeypatch.setattr(member_commands, "open_node_client", lambda given: client)
-        assert await run(MEMBER, "list", "--url", f"http://{CLOSED}") == 1
+        redirect = f"http://127.0.0.1:{own.getsockname()[1] + 65_536}/"
+        assert await run_against(redirect, BACKUP, tmp_path / "backup") == 1
+        assert await run_against(redirect, MEMBER, "list") == 1
     assert capsys.readouterr().err.count("has no valid port") == 2

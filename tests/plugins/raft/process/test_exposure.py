@@ -11,7 +11,7 @@ import httpx
 import pytest
 import trustme
 
-from plugins.raft.process import command
+from plugins.raft.process import command, running
 from tests.plugins.raft.process.kit import run
 from tests.plugins.raft.process.nodes import nodes_in
 from tests.waiting import wait_until
@@ -37,9 +37,9 @@ def start(tmp_path, monkeypatch):
     async def start(words):
         ctx = Mock()
         code = await run(command.NODE, "--id", 1, "--data-dir", "raft", *words.split(), ctx=ctx)
-        return code, " ".join(call.args[0] for call in ctx.log.warning.call_args_list)
+        return code, " ".join(call.args[0] for call in ctx.open_log().warning.call_args_list)
 
-    monkeypatch.setattr(command, "run_node", run_node)
+    monkeypatch.setattr(running, "run_node", run_node)
     return start
 
 

@@ -1,6 +1,7 @@
 """The records with which two nodes begin a connection."""
 
 import pytest
+from pydantic_core import to_json
 
 from quartet_raft.network.handshake import HANDSHAKE_BYTES_MAX, MAGIC, Welcome, decode_record
 from quartet_raft.network.wire import WireError
@@ -8,7 +9,7 @@ from quartet_raft.network.wire import WireError
 
 def test_record_needs_the_protocols_mark_and_a_bounded_size():
     welcome = Welcome(member=2)
-    body = welcome.model_dump_json().encode()
+    body = to_json(welcome)
     largest = (MAGIC + body).ljust(HANDSHAKE_BYTES_MAX)
     assert decode_record(largest, Welcome) == welcome
     for payload in (largest + b" ", b"x" * len(MAGIC) + body):

@@ -2,17 +2,17 @@
 
 import os
 from pathlib import Path
+from unittest.mock import Mock
 
-import httpx
 import pytest
 
-from plugins.raft.process import command
+from plugins.raft.process import command, running
 from plugins.raft.process.backup_commands import BACKUP, IMPORT
 from quartet_raft.network.options import NodeOptions
 from tests.closed_port import CLOSED
-from tests.plugins.raft.process.kit import run
+from tests.plugins.raft.process.kit import run, run_against
 from tests.plugins.raft.process.nodes import nodes_in
-from tests.plugins.raft.process.test_commands import EMPTY_BACKUP, back_up
+from tests.plugins.raft.process.test_commands import EMPTY_BACKUP
 
 
 async def test_expected_null_gives_a_lock_to_one_client(tmp_path: Path) -> None:
@@ -80,9 +80,9 @@ async def test_http_url_gets_a_scheme(tmp_path: Path, monkeypatch: pytest.Monkey
         urls.append(options.http_url)
         return 0
 
-    monkeypatch.setattr(command, "run_node", run_node)
+    monkeypatch.setattr(running, "run_node", run_node)
     words = ("--id", 1, "--peers", f"1={CLOSED}", "--data-dir", tmp_path, "--http-url")
-    codes = [await run(command.NODE, *words, f"{scheme}{CLOSED}") for scheme in ("", "https://", "ftp://")]
+    codes = [await run(command.NODE, *words, f"{scheme}{CLOSED}", ctx=Mock()) for scheme in ("", "https://", "ftp://")]
     assert (codes, urls) == ([0, 0, 2], [f"http://{CLOSED}", f"https://{CLOSED}"])
 
 
@@ -91,7 +91,7 @@ async def test_backup_follows_a_link_and_touches_no_other_file(tmp_path: Path, m
         (tmp_path / name).write_bytes(b"old")
     (tmp_path / "link").symlink_to("real")
     for content, code, kept in ((b"damaged", 1, b"old"), (EMPTY_BACKUP, 0, EMPTY_BACKUP)):
-        assert await back_up(tmp_path / "link", httpx.Response(200, content=content), monkeypatch) == code
+        assert await run_against(content, BACKUP, tmp_path / "link") == code
         found = {name: (tmp_path / name).read_bytes() for name in os.listdir(tmp_path)}
         assert found == {"link": kept, "real": kept, "real.part": b"old", "link.part": b"old"}
 

@@ -2,6 +2,7 @@
 
 import gc
 import socket
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -191,7 +192,7 @@ GROUP = group_of((1, 2, 3))
 # These members have folders of 0.1.1, so their group has no identity yet.
 FRESH = Welcome(version=VERSION, member=1, group=GROUP)
 BEGUN = Welcome(version=VERSION, member=1, group=GROUP, has_begun=True, members=(1, 2, 3))
-KNOWN = BEGUN.model_copy(update={"met": 3})
+KNOWN = replace(BEGUN, met=3)
 APART = Welcome(version=VERSION, member=1, group=group_of((1,)), has_begun=True, members=(1,))
 
 

@@ -11,6 +11,7 @@ from host.testing import RunningHost
 from plugins.raft.lab_commands import LAB
 from tests.admin import TOKEN
 from tests.plugins.raft.lab.api.kit import API, act, lab, led, state
+from tests.plugins.raft.process.kit import BY_URL
 
 
 async def ask(host: RunningHost, method: str, path: str, **more: Any) -> httpx.Response:
@@ -54,6 +55,6 @@ async def test_rules_that_the_command_does_not_name_stay(tmp_path: Path) -> None
         await led(host)
         for words, wanted in (("--lease-reads", (False, True)), ("--pre-vote", (True, True)), ("", (True, False))):
             given = parser.parse_args(["--url", host.url, f"--token={TOKEN}", "rules", *words.split()])
-            assert await LAB.run(None, given) == 0
+            assert await trio.to_thread.run_sync(LAB.run, BY_URL, given) == 0
             cluster = (await state(host))["cluster"]
             assert (cluster["pre_vote"], cluster["lease_reads"]) == wanted

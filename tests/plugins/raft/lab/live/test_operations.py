@@ -27,6 +27,7 @@ from quartet_raft.core.settings import Settings
 from tests.admin import TOKEN
 from tests.closed_port import CLOSED
 from tests.plugins.raft.lab.helpers import running_lab
+from tests.plugins.raft.process.kit import BY_URL
 
 API = "/api/raft"
 AWAY = {"postgres_url": f"postgresql://x@{CLOSED}/x", "redis_url": f"redis://{CLOSED}/0"}
@@ -48,7 +49,7 @@ class Line:
         assert LAB.arguments is not None
         LAB.arguments(parser)
         given = parser.parse_args(["--url", url or self._host.url, f"--token={TOKEN}", *map(str, words)])
-        code = await LAB.run(None, given)  # type: ignore[arg-type]
+        code = await trio.to_thread.run_sync(LAB.run, BY_URL, given)
         captured = self._capsys.readouterr()
         self.last_remarks = captured.err
         return code, captured.out if code == 0 else captured.err
