@@ -121,4 +121,5 @@ class DiskWriter:
                 storage.note_applied(*applied)
                 noted = applied
             if is_closed:
+                storage.give_back_room()
                 return

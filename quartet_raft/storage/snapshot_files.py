@@ -221,8 +221,8 @@ def _read(path: Path, size_bytes: int = 0) -> tuple[Snapshot, int]:
         magic, index, term, size = _HEAD.unpack(head := file.read(_HEAD.size))
         configuration = file.read(min(size, PART_BYTES))
         start, checksums = _HEAD.size + size, Checksums(head + configuration)
-        for at in range(start, end, PART_BYTES):
-            checksums.add(file.read(min(PART_BYTES, end - at)))
+        for at in range(start, end, BLOCK_BYTES):
+            checksums.add(file.read(min(BLOCK_BYTES, end - at)))
         crc = checksums.marks[-1]
         if magic != MAGIC or file.read(_CRC.size) != encode_crc(crc):
             raise Malformed("its checksum does not match: it is damaged, or not whole")

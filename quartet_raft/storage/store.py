@@ -291,6 +291,12 @@ class Storage:
             # In this order also after a power cut: a gap between two segments would look like damage.
             self.files.sync_folder(self.folder)
 
+    def give_back_room(self) -> None:
+        """Shorten the last segment to its frames, so that the next start need not read its zeros. Blocks."""
+        if self._descriptor >= 0 and not self.is_poisoned:
+            with suppress(OSError):
+                os.ftruncate(self._descriptor, self._segments[-1].end)
+
     def close(self) -> None:
         """Let go of the files. Durable is what `write` made durable, nothing else. May be called twice."""
         for descriptor in (self._descriptor, self._mark, self._lock):
