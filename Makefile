@@ -33,7 +33,7 @@ RELEASE_STEPS := test-lowest "test-pythons PYTHONS=3.15 TIER=test QUARTET_TEST_E
   "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short test-recordings
-.PHONY: manual-index test-kubernetes-storage test-kubernetes-cluster test-engines
+.PHONY: sweep manual-index test-kubernetes-storage test-kubernetes-cluster test-engines
 .PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
@@ -219,6 +219,10 @@ bench bench-all bench-quick: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.liveboard_yjs
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd
 	@$(BIN)/python -m benchmarks $(if $(filter bench-all,$@),--all) $(if $(filter bench-quick,$@),--headlines)
+
+## sweep: time every route and command at two sizes, and write docs/reports/sweep.md
+sweep: setup
+	@$(BIN)/python -m benchmarks.sweep
 
 ## bench-peers: install LiteLLM, Portkey and pretix under .cache/peers, and measure beside them
 bench-peers: setup $(VENV)/.benchmarks

@@ -3,6 +3,8 @@
 `python -m benchmarks.sweep` runs all parts and writes `docs/reports/sweep.md`. `--help` shows how to run one part, or
 another checkout's code.
 
+It needs Linux, GNU time and Chromium.
+
 A part is a module of `parts/`, named like its plugin. It has:
 
 - `SIZES`: a sentence that says what the usual size is.

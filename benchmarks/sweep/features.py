@@ -61,6 +61,7 @@ def _declared(route: Mount | Page) -> Iterator[str]:
     if isinstance(route, Page):
         yield f"GET {route.path}"
         return
+    yield from (f"{operation.method} {operation.path}" for operation in route.operations)
     url_map = getattr(getattr(route.app, "app", None), "url_map", None)
     for rule in url_map.iter_rules() if url_map is not None else ():
         template = _QUART_PLACEHOLDER.sub(_from_quart, rule.rule)

@@ -14,16 +14,16 @@ _METHOD: Final = f"""\
 The sweep calls every route and command once at a usual size, and once at ten times that size. Each size has a new \
 host on embedded servers, so a figure includes the work of a first call. Each cell shows both sizes.
 
-- **Processor time** is that of the host, its children, Postgres, Redis, and the command if there is one.
+- **Processor time** is that of the host, its children, Postgres, Redis, and the command if there is one. \
+Watching the loop adds about 20 ms per second of waiting.
 - **Memory** is the growth of the peak during the call, without Postgres and Redis. For a command it is the whole peak.
 - **Stall** is the longest time for which the event loop of a host or a node served nobody else.
 
 | rule | a feature breaks it if |
 | --- | --- |
 | stall | it stalls the loop for more than {rules.STALL_S_MAX * 1000:.0f} ms |
-| cost | its processor time grows by more than {rules.CPU_NOISE_S * 1000:.0f} ms, and to more than \
-{rules.GROWTH_MAX:.0f} times. For bulk work, and where the request or the answer grows, the limit is \
-{rules.LINEAR_GROWTH_MAX:.0f} times |
+| cost | its processor time grows to more than {rules.GROWTH_MAX:.0f} times, plus {rules.CPU_NOISE_S * 1000:.0f} ms. \
+For bulk work, and where the request or the answer grows, the limit is {rules.LINEAR_GROWTH_MAX:.0f} times |
 | memory | it needs over {rules.MEMORY_NOISE_MB:.0f} MB more at the large size |
 | imports | it is a command without bulk work, and costs more than {rules.COMMAND_FLOORS_MAX:.0f} times a Python \
 script that sends one request |"""

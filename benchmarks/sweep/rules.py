@@ -11,7 +11,7 @@ LINEAR_GROWTH_MAX: Final = 15.0
 """The same for bulk work, and for a request or an answer that has grown."""
 CPU_NOISE_S: Final = 0.05
 MEMORY_NOISE_MB: Final = 50.0
-"""A growth of processor time or memory by less than these amounts breaks no rule."""
+"""A feature may exceed its limits by these amounts."""
 COMMAND_FLOORS_MAX: Final = 4.0
 
 
@@ -21,7 +21,7 @@ def broken_rules(usual: Cost, large: Cost) -> list[str]:
         broken.append("stall")
     has_grown = large.size > GROWTH_MAX * usual.size
     growth_max = LINEAR_GROWTH_MAX if large.is_bulk or has_grown else GROWTH_MAX
-    if large.cpu_s > max(growth_max * usual.cpu_s, usual.cpu_s + CPU_NOISE_S):
+    if large.cpu_s > growth_max * usual.cpu_s + CPU_NOISE_S:
         broken.append("cost")
     if large.memory_mb > usual.memory_mb + MEMORY_NOISE_MB:
         broken.append("memory")

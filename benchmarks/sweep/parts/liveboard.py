@@ -8,6 +8,7 @@ from typing import Any, Final
 from PIL import Image
 from websockets.sync.client import ClientConnection, connect
 
+from benchmarks.sweep.parts.liveboard_page import use_page
 from benchmarks.sweep.session import Sweep
 from benchmarks.sweep.site import REQUEST_S, Site, open_site
 from plugins.liveboard.core import frames as f
@@ -19,18 +20,29 @@ from tests.plugins.liveboard.conftest import NOTHING
 
 BOARDS: Final = 900
 OBJECTS: Final = 5000
+PAGE_OBJECTS: Final = 2000
 PDF_PAGES: Final = 5
 SIZES: Final = (
     f"The usual site has {BOARDS} boards. The one in use has {OBJECTS:,} strokes and notes, of which a fifth is "
-    f"deleted. It gets a picture of 0.2 MB, and a PDF of {PDF_PAGES} pages."
+    f"deleted. It gets a picture of 0.2 MB, and a PDF of {PDF_PAGES} pages. "
+    f"The browser works on a board of {PAGE_OBJECTS:,} objects, and its processes count. "
+    "`operations_burst` is raised, so that no figure includes a wait for a client's rate limit."
 )
 LEFT_OUT: Final[dict[str, str]] = {}
-REASONS: Final[dict[str, str]] = {}
+REASONS: Final = {
+    "the browser": "A browser holds the whole board, and builds or reads the file from it.",
+    "quartet liveboard verify": "The check rebuilds the whole board in memory, as a browser does.",
+    r"WEBSOCKET .* \((open|join to view|paste)": "An open board lies in memory, within `memory_bytes_max`.",
+}
 BEHIND_A_PROXY: Final = """
 sign_in.proxy_secret = { env = "SWEEP_PROXY_SECRET" }
 sign_in.id_header = "Remote-id"
 sign_in.name_header = "Remote-name"
 sign_in.private_paths = []
+"""
+_SETTINGS: Final = """
+plugins.liveboard.crash_interval = "1s"
+plugins.liveboard.operations_burst = 100_000
 """
 _API: Final = "/api/liveboard"
 _SOCKET: Final = f"WEBSOCKET {_API}/rooms/{{room}}/socket"
@@ -54,6 +66,7 @@ class Board:
     def __init__(self, sweep: Sweep, site: Site, made: dict[str, Any]) -> None:
         self._random = sweep.random
         self._site = site
+        self._width = int(80_000 * sweep.scale**0.5)
         self.room: str = made["room"]
         self.path = f"{_API}/rooms/{self.room}"
         self.key: str = made["owner_key"]
@@ -80,7 +93,7 @@ class Board:
 
     def new_object(self) -> o.Body:
         style = o.Style(self._random.getrandbits(24), 24, 100)
-        x, y = self._random.randrange(80_000), self._random.randrange(50_000)
+        x, y = self._random.randrange(self._width), self._random.randrange(self._width * 5 // 8)
         if self._random.random() < 0.2:
             return o.Text("note", style, 0xFFEC9A, x, y, 1600, f"Idea {self._random.getrandbits(64):x}")
         points = [start + step * self._random.randrange(40) for step in range(30) for start in (x, y)]
@@ -113,7 +126,7 @@ def seed_boards(site: Site, count: int) -> None:
 
 def run(sweep: Sweep) -> None:
     sweep.environment["SWEEP_PROXY_SECRET"] = PROXY_SECRET
-    with open_site(sweep, BEHIND_A_PROXY + 'plugins.liveboard.crash_interval = "1s"') as site:
+    with open_site(sweep, BEHIND_A_PROXY + _SETTINGS) as site:
         seed_boards(site, BOARDS * sweep.scale)
         made = site.call("POST", f"{_API}/rooms", json={"title": "Review"}).json()
         board = Board(sweep, site, made)
@@ -125,7 +138,17 @@ def run(sweep: Sweep) -> None:
         _upload(sweep, site, board)
         _use_demos(sweep, site)
         _manage(site, board, deleted)
+        del site.http.headers["x-liveboard-key"]
+        _use_browser(sweep, site)
         site.call("POST", f"{_API}/faults/crash", json={})
+
+
+def _use_browser(sweep: Sweep, site: Site) -> None:
+    made = site.http.post(f"{_API}/rooms", json={"title": "Workshop"}).json()
+    board = Board(sweep, site, made)
+    with board.joined(board.key) as socket:
+        board.save(socket, [board.new_object() for _ in range(PAGE_OBJECTS * sweep.scale)])
+    use_page(sweep, site, made["owner_url"], board.seq)
 
 
 def _draw(sweep: Sweep, board: Board) -> list[int]:
