@@ -101,6 +101,7 @@ class SummaryWriter:
         self._had_postgres_data = (ctx.shared_dir / KEYS_MARK).exists() or self._written.spend_in == "Postgres"
         self._spend_in = self._written.spend_in
         self._is_loaded = False
+        self._descriptions: dict[str, tuple[Key, StoredAccount]] = {}
         self._details = self._written.details
         self._details_revision = -1
 
@@ -141,7 +142,7 @@ class SummaryWriter:
         if summary == self._written:
             return
         folder = self._ctx.shared_dir
-        if self._uses_postgres and read_summary(folder).spend_in == "Postgres":
+        if self._uses_postgres and self._spend_in != "Postgres" and read_summary(folder).spend_in == "Postgres":
             self._spend_in = summary.spend_in = "Postgres"
         # A full disk is no reason to stop serving. The next turn tries again.
         with suppress(OSError):
@@ -172,17 +173,25 @@ class SummaryWriter:
             created = [*admission.stored_keys.values(), *admission.stored_teams.values()]
             if self._uses_postgres:
                 self._details.clashing = sorted(account.name for account in admission.clashing())
-                self._details.stored = _described(created)
+                self._details.stored = self._described(created)
             else:
                 self._details.in_memory = {account.name: account.models for account in created if account.models}
         return self._details
 
+    def _described(self, accounts: Iterable[Key]) -> dict[str, StoredAccount]:
+        """A change replaces an account's `Key`, so the descriptions of all others are still right."""
+        known = self._descriptions
+        self._descriptions = {}
+        for account in accounts:
+            entry = known.get(account.tenant)
+            if entry is None or entry[0] is not account:
+                entry = account, _description_of(account)
+            self._descriptions[account.tenant] = entry
+        return {account.name: description for account, description in self._descriptions.values()}
 
-def _described(accounts: Iterable[Key]) -> dict[str, StoredAccount]:
-    return {
-        account.name: StoredAccount(fingerprint=fingerprint_of(account), models=account.models, tools=account.tools)
-        for account in accounts
-    }
+
+def _description_of(account: Key) -> StoredAccount:
+    return StoredAccount(fingerprint=fingerprint_of(account), models=account.models, tools=account.tools)
 
 
 def _with_spend(names: Iterable[str], accounts: Mapping[str, Key]) -> list[str]:

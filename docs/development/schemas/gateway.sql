@@ -305,6 +305,7 @@ CREATE INDEX requests_by_provider_id ON gateway.requests USING btree (provider_r
 CREATE INDEX requests_by_tag ON gateway.requests USING gin (tags) WHERE tags IS NOT NULL;
 CREATE INDEX requests_by_team ON gateway.requests USING btree (team, number);
 CREATE INDEX requests_by_time ON gateway.requests USING btree (at);
+CREATE INDEX unanswered_requests ON gateway.requests USING btree (number) WHERE status <> 200;
 
 -- Migrations: 0003_responses.sql, 0014_owners.sql
 CREATE TABLE gateway.responses (

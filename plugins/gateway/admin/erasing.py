@@ -120,7 +120,7 @@ class ErasureRoutes:
         if not customer:
             return []
         await self._keys.refresh()
-        return [key["name"] for key in self._keys.listed() if customer in key["customer_exceptions"]]
+        return [name for name, key in self._keys.by_name.items() if customer in key.customer_budgets.exceptions]
 
     async def _erase_in_memory(self, customer: str, tag: str) -> tuple[int, int]:
         labels = Erasure(customer=customer, tag=tag).labels

@@ -73,7 +73,7 @@ class HistoryRoutes:
             return {"is_admin": False}
         history = await self._of_key(viewer, request)
         name = name_of(request.params["name"])
-        key = _listed(viewer, name)
+        key = viewer.find_key(name)
         return {
             "is_admin": viewer.is_admin,
             "is_member": True,
@@ -91,11 +91,11 @@ class HistoryRoutes:
         await self._keys.refresh()
         # Postgres refuses some texts that are no names.
         teams = await self._keys.store.last_teams(name) if NAME.fullmatch(name) else {}
-        teams |= {key["id"]: key["team"] for key in self._keys.listed() if key["name"] == name}
+        teams |= {key["id"]: key["team"] for key in self._keys.listed([name])}
         accounts = [key_id for key_id, team in teams.items() if viewer.sees(team, key_id)]
         if not accounts:
             raise HttpProblem(404, f"there is no key named {name}")
-        key = _listed(viewer, name)
+        key = viewer.find_key(name)
         if key is not None and key["team"] and (viewer.is_admin or key["team"] in viewer.own_teams):
             accounts.append(TEAM + key["team"])
         return await self._page(accounts, paging)
@@ -108,11 +108,6 @@ class HistoryRoutes:
         shown = found[: paging.limit]
         has_more = len(found) > len(shown)
         return {"changes": [_document(each) for each in shown], "next": shown[-1].number if has_more else None}
-
-
-def _listed(viewer: Viewer, name: str) -> dict[str, Any] | None:
-    keys = viewer.keys()
-    return next((key for key in keys if key["name"] == name), None)
 
 
 def _document(recorded: Recorded) -> dict[str, Any]:

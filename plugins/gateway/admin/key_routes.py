@@ -1,9 +1,12 @@
 """`/api/gateway/keys`: lists keys, and takes each through its life."""
 
 from collections.abc import Awaitable, Callable, Iterable
+from itertools import batched
 from typing import Final
 
+import trio
 from pydantic import BaseModel, ConfigDict, Field
+from pydantic_core import to_json
 
 from host.api import Duration, HttpProblem, Operation, PluginContext, Remark, Request, Response, json_response
 from plugins.gateway.admin.change_warnings import filter_warnings, sentences_of
@@ -19,6 +22,7 @@ from plugins.gateway.keys.people import make_own_key
 
 KEYS: Final = "/api/gateway/keys"
 OVERLAP_S_MAX: Final = 366 * 86_400
+_KEYS_PER_TURN: Final = 250
 _KEY: Final = f"{KEYS}/{{name}}"
 _NO_STORE: Final = {"Cache-Control": "no-store"}
 _LISTED: Final = {200: "The key as it is listed", 404: "No such key", 409: "It is in the configuration"}
@@ -60,7 +64,13 @@ class KeyRoutes:
         """The keys, never their texts."""
         viewer = Viewer(self._ctx, self._keys, request)
         await self._keys.refresh()
-        return json_response({"keys": viewer.keys()}, headers=_NO_STORE)
+        pieces = []
+        for names in batched(viewer.key_teams(), _KEYS_PER_TURN, strict=False):
+            # A key may have moved to another team since the last turn.
+            pieces.append(to_json([key for key in map(viewer.find_key, names) if key])[1:-1])
+            await trio.lowlevel.checkpoint()
+        headers = [(b"content-type", b"application/json"), (b"cache-control", b"no-store")]
+        return Response(200, b'{"keys":[%b]}' % b",".join(filter(None, pieces)), headers)
 
     @Operation(
         "POST",
@@ -232,7 +242,7 @@ class KeyRoutes:
 
     def _grant_warnings(self, personal: KeyLimits) -> list[str]:
         """A person's key gets only what its team is granted."""
-        team = next((each for each in self._keys.teams.listed() if each["name"] == personal.team), {})
+        team = next(iter(self._keys.teams.listed([personal.team])), {})
         lacking = [grant for grant in GRANTS if getattr(personal, grant) and not team.get(grant)]
         return [f"The key gets no {grant} until an administrator grants some to its team." for grant in lacking]
 

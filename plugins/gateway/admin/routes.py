@@ -17,6 +17,7 @@ from host.api import (
 from plugins.gateway.admin.change_warnings import removed_limits, replacement_warnings, sentences_of
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import TeamChange, WholeTeam, changed
+from plugins.gateway.admin.keys_page import tables_of
 from plugins.gateway.admin.listed_members import OF_A_TEAM, check_name, ignored_members
 from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.admin.storing import NOT_CHANGED, require_shared_store, storage_warnings, warning
@@ -94,8 +95,7 @@ class AdminRoutes:
             "led_teams": viewer.led_teams,
             "has_unpriced": any(viewer.manages(use.team) for use in unpriced),
             "is_stored": self._keys.is_stored,
-            "teams": viewer.teams(),
-            "keys": viewer.keys(),
+            **tables_of(self._keys, viewer, request.query),
             "edited": {kind: request.query.get(kind) for kind in ("key", "team", "settle")},
         }
 
@@ -169,7 +169,7 @@ class AdminRoutes:
         """The teams."""
         viewer = Viewer(self._ctx, self._keys, request)
         await self._keys.refresh()
-        return json_response({"teams": viewer.teams()}, headers={"Cache-Control": "no-store"})
+        return json_response({"teams": viewer.teams(viewer.team_names())}, headers={"Cache-Control": "no-store"})
 
     @Operation(
         "PUT",
@@ -197,7 +197,8 @@ class AdminRoutes:
             else:
                 before = await self._keys.teams.put(name, limits, maker_of(request.person)) or before
             listed = self._listed_team(name)
-        document = {"teams": self._keys.teams.listed(), "removed": removed_limits(before, limits)}
+        teams = self._keys.teams.listed(self._keys.teams.names())
+        document = {"teams": teams, "removed": removed_limits(before, limits)}
         warnings = [*replacement_warnings(before, limits), *warnings, *ignored_members(given, listed, OF_A_TEAM)]
         warnings += storage_warnings(self._keys, "team")
         return json_response(document | warning(*warnings), headers={"Cache-Control": "no-store"})
@@ -233,7 +234,7 @@ class AdminRoutes:
         return json_response(listed | warning(*warnings), headers={"Cache-Control": "no-store"})
 
     def _listed_team(self, name: str) -> dict[str, Any]:
-        return next(team for team in self._keys.teams.listed() if team["name"] == name)
+        return self._keys.teams.listed([name])[0]
 
     @Operation(
         "DELETE",

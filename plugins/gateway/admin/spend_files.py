@@ -2,7 +2,7 @@
 
 from pathlib import Path
 from tempfile import SpooledTemporaryFile
-from typing import IO, Any, Final, Self
+from typing import Any, Final, Self
 
 import orjson
 import trio
@@ -21,8 +21,7 @@ class JsonFile:
     """
 
     def __init__(self, folder: Path) -> None:
-        file: IO[bytes] = SpooledTemporaryFile(_PIECE_BYTES, dir=str(folder))  # noqa: SIM115
-        self._file = trio.wrap_file(file)
+        self._file: Any = trio.wrap_file(SpooledTemporaryFile(_PIECE_BYTES, dir=str(folder)))  # noqa: SIM115
         self._size_bytes = 0
 
     async def __aenter__(self) -> Self:

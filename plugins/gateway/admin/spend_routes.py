@@ -178,10 +178,12 @@ class SpendRoutes:
 
     def _names(self, column: str, viewer: Viewer) -> set[str]:
         if column == "team":
-            return {team["name"] for team in viewer.teams()}
-        keys = viewer.keys()
-        field = {"key": "name", "key_id": "id"}.get(column, column)
-        names = {key[field] for key in keys}
+            return set(viewer.team_names())
+        names = set(viewer.key_teams())
+        if column == "key_id":
+            names = {self._keys.by_name[name].tenant for name in names}
+        elif column == "person":
+            names = {self._keys.owner_of(name)[0] for name in names}
         return {*names, viewer.person.id} if column == "person" and viewer.person is not None else names
 
     async def _had_spend(self, column: str, name: str, viewer: Viewer) -> bool:

@@ -149,7 +149,10 @@ class PostgresSums:
 
     async def _is_coarse(self, grouping: Grouping) -> bool:
         """Whether a row usually sums many lines."""
-        return not {"day", "tenant"} <= _sources_of(grouping.by) and not await self._has_many_rows(grouping)
+        sources = _sources_of(grouping.by)
+        if {"day", "tenant"} <= sources:
+            return False
+        return "customer" not in sources or not await self._has_many_rows(grouping)
 
     async def _rows(self, grouping: Grouping) -> list[Row]:
         rows: list[Row] = []

@@ -1,5 +1,6 @@
 """Decides which keys, teams and spend a caller of the admin routes may see and change."""
 
+from collections.abc import Iterable
 from typing import Any, Final
 
 from host.api import HttpProblem, PluginContext, Request
@@ -25,7 +26,7 @@ class Viewer:
             ctx.require_admin(request.scope)
         except HttpProblem:
             self.is_admin = False
-            if person is None or not (self.own_teams or self.keys()):
+            if person is None or not (self.own_teams or self.key_teams()):
                 raise
 
     def manages(self, team: str) -> bool:
@@ -49,20 +50,31 @@ class Viewer:
         tagged = await self._keys.ledger.ids_tagged([self.tag])
         return Sight(self.led_teams, {key_id for key_id in tagged if self.sees("", key_id)})
 
-    def keys(self) -> list[dict[str, Any]]:
-        """The keys that the caller may see and revoke."""
-        return [key for key in self._keys.listed() if self.sees(key["team"], key["id"])]
+    def key_teams(self) -> dict[str, str]:
+        """The names of the keys that the caller may see and revoke, each with its team."""
+        keys = self._keys.by_name.items()
+        return {name: key.team_name for name, key in keys if self.is_admin or self.sees(key.team_name, key.tenant)}
+
+    def find_key(self, name: str) -> dict[str, Any] | None:
+        """One of those keys as it is listed."""
+        return next((key for key in self._keys.listed([name]) if self.sees(key["team"], key["id"])), None)
 
     def key(self, name: str) -> dict[str, Any]:
-        """One of `keys`. Raises `HttpProblem` 404 for any other."""
-        if found := next((key for key in self.keys() if key["name"] == name), None):
+        """Like `find_key`. Raises `HttpProblem` 404 for any other key."""
+        if found := self.find_key(name):
             return found
         raise HttpProblem(404, f"there is no key named {name}")
 
-    def teams(self) -> list[dict[str, Any]]:
-        """The caller's teams, each with its visible keys and members."""
-        seen = {key["name"] for key in self.keys()}
-        teams = (team for team in self._keys.teams.listed() if self.is_admin or team["name"] in self.own_teams)
+    def team_names(self) -> list[str]:
+        """The caller's teams."""
+        return self._keys.teams.names() if self.is_admin else self.own_teams
+
+    def teams(self, names: Iterable[str]) -> list[dict[str, Any]]:
+        """These of the caller's teams, each with its visible keys and members."""
+        teams = self._keys.teams.listed(names)
+        if self.is_admin:
+            return teams
+        seen = self.key_teams()
         return [
             team | {"keys": [name for name in team["keys"] if name in seen], "members": self._members_of(team)}
             for team in teams

@@ -17,7 +17,7 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt, media_parts
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import MADE, api_of
-from plugins.gateway.large_work import computed
+from plugins.gateway.large_work import computed, is_large
 from plugins.gateway.responses.guard import admit
 from plugins.gateway.responses.state import ResponseState, recall
 from plugins.gateway.responses.store import ResponseStore, StoredResponse
@@ -116,7 +116,9 @@ class Responses:
                 raise _not_found(wanted)
             document = self._present(from_json(found.document), tenant)
             if (method, action) == ("GET", "input_items"):
-                document = _page(from_json(found.input), wanted, exchange.scope["query_string"])
+                document = await computed(
+                    is_large(found.input), _page, found.input, wanted, exchange.scope["query_string"]
+                )
             elif (method, action) == ("POST", "cancel"):
                 document = await self._cancel(tenant, document)
             elif (method, action) != ("GET", ""):
@@ -161,12 +163,13 @@ class Responses:
         return document
 
 
-def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str, Any]:
+def _page(given: bytes, response: str, query: bytes) -> dict[str, Any]:
     """Items of a request as a list. They have no ids of their own, and get some by their places."""
     asked = dict(parse_qsl(query.decode("latin-1")))
     limit = asked.get("limit", "20")
     if not limit.isdecimal() or len(limit) > len(str(PAGE_MAX)) or not 1 <= int(limit) <= PAGE_MAX:
         raise ApiError(400, "invalid_value", f"limit must be from 1 to {PAGE_MAX}", param="limit")
+    items = from_json(given)
     shown = [{"type": "message", "id": f"{response}_{at}", **_spelled_out(item)} for at, item in enumerate(items)]
     shown.reverse()
     ids = [item["id"] for item in shown]

@@ -4,7 +4,7 @@ Keys are in memory and, with storage, in Postgres. A key has 256 random bits and
 """
 
 import secrets
-from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 WRITE_INTERVAL_S: Final = 2.0
 """How often keys, teams and spend are read from Postgres."""
 LAST_WRITE_S: Final = 5.0
+_KEYS_PER_TURN: Final = 100
 _NOTE_OWNER: Final = """INSERT INTO gateway.people VALUES (%s, %s, %s)
 ON CONFLICT (tag) DO UPDATE SET name = excluded.name, seen_at = excluded.seen_at WHERE people.id = excluded.id"""
 
@@ -219,8 +220,17 @@ class KeyManager:
         key = self._admission.by_name[configured]
         return any(twin.digest == key.digest for twin in key.twins)
 
-    def listed(self) -> list[dict[str, Any]]:
-        """The keys with their limits and what they have spent in their present periods."""
+    @property
+    def by_name(self) -> Mapping[str, Key]:
+        """The keys in effect."""
+        return self._admission.by_name
+
+    def clashes(self) -> list[str]:
+        """A sentence for each configured key or team that has a twin in the store."""
+        return [sentence_about(account) for account in self._admission.clashing()]
+
+    def listed(self, names: Iterable[str]) -> list[dict[str, Any]]:
+        """Those of these keys that exist, with their limits and what they have spent in their present periods."""
         return [
             {
                 "name": name,
@@ -238,7 +248,8 @@ class KeyManager:
                 **limits_of(key),
                 "expires": key.expires.isoformat() if key.expires else None,
             }
-            for name, key in self._admission.by_name.items()
+            for name in names
+            if (key := self._admission.by_name.get(name)) is not None
         ]
 
     async def refresh(self) -> None:
@@ -359,7 +370,7 @@ class KeyManager:
         has_suffix = any(key.tenant != name for name, key in self._admission.configured_keys.items())
         self._mark_stored(has_keys=bool(rows) or has_suffix)
         revocations = await self.store.new_revocations()
-        self._take_over(rows)
+        await self._take_over(rows)
         self._admission.note_revocations(revocations)
         await self._share_that_keys_existed(self._postgres)
         await self._drop_copies()
@@ -368,12 +379,15 @@ class KeyManager:
             await self.budgets.update_spend(self.book.read_spend, self._accounts)
         self._admission.awaits_stored_keys = False
 
-    def _take_over(self, rows: Sequence[Any]) -> None:
+    async def _take_over(self, rows: Sequence[Any]) -> None:
         admission = self._admission
         loaded = {name_of(row[0]): row for row in rows}
-        for name, row in loaded.items():
-            if name not in admission.stored_keys or self._loaded.get(name) != row:
-                admission.add(stored_key_in(row).in_effect())
+        known = self._loaded
+        changed = [row for name, row in loaded.items() if name not in admission.stored_keys or known.get(name) != row]
+        for number, row in enumerate(changed, 1):
+            admission.add(stored_key_in(row).in_effect())
+            if number % _KEYS_PER_TURN == 0:
+                await trio.lowlevel.checkpoint()
         self._loaded = loaded
         for name in admission.stored_keys.keys() - self._loaded.keys():
             admission.remove(name)

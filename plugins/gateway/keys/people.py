@@ -32,7 +32,7 @@ async def make_own_key(keys: KeyManager, person: Person, wanted: NewKey) -> Made
         raise HttpProblem(422, f"name: use at most {_NAME_CHARS_MAX} characters")
     if len(wanted.model_dump_json()) > _LIMITS_CHARS_MAX:
         raise HttpProblem(422, "the lists of models, tools and objects are too long: use * in their names")
-    if sum(key["person"] == person.id for key in keys.listed()) >= _KEYS_PER_PERSON_MAX:
+    if sum(keys.owner_of(name)[0] == person.id for name in keys.by_name) >= _KEYS_PER_PERSON_MAX:
         raise HttpProblem(429, f"you have {_KEYS_PER_PERSON_MAX} keys already: revoke one")
     tag = await keys.note_owner(person)
     if keys.has_left(person.id, wanted.team):

@@ -5,7 +5,7 @@ In Postgres, where the gateway may use it, so that all of its hosts have the sam
 
 import json
 import re
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from host.api import HttpProblem, Person
@@ -182,26 +182,34 @@ class TeamManager:
                 configured_keys = [key for key in keys if key in self._admission.configured]
                 _check_empty(name, configured_keys + stored_keys)
 
-    def listed(self) -> list[dict[str, Any]]:
-        """The teams with their limits, their keys and what they have spent in their present periods."""
+    def names(self) -> list[str]:
+        return list(self._admission.teams)
+
+    def listed(self, names: Iterable[str]) -> list[dict[str, Any]]:
+        """Those of these teams that exist, with their limits, their keys and their spend in their present periods."""
+        teams = self._admission.teams
+        keys_of: dict[str, dict[str, Key]] = {name: {} for name in names if name in teams}
+        for name, key in self._admission.by_name.items():
+            if key.team_name in keys_of:
+                keys_of[key.team_name][name] = key
         return [
             {
                 "name": name,
                 "configured": name in self._admission.configured_teams,
-                "clash": sentence_about(team),
-                "keys": self._admission.keys_of(name),
-                **limits_of(team),
-                **team.groups,
-                "members": [] if team.member_budget.usd is None else self._members_of(name),
+                "clash": sentence_about(teams[name]),
+                "keys": list(keys),
+                **limits_of(teams[name]),
+                **teams[name].groups,
+                "members": [] if teams[name].member_budget.usd is None else self._members_of(keys.values()),
             }
-            for name, team in self._admission.teams.items()
+            for name, keys in keys_of.items()
         ]
 
-    def _members_of(self, team: str) -> list[dict[str, Any]]:
-        """The people with a key in the team, and what they have spent of their budgets."""
+    def _members_of(self, keys: Iterable[Key]) -> list[dict[str, Any]]:
+        """The people with these keys, and what they have spent of their budgets."""
         members = {}
-        for key in self._admission.by_name.values():
-            if key.team_name == team and key.member is not None:
+        for key in keys:
+            if key.member is not None:
                 person, name = self._admission.owner_of(key.tenant)
                 spent = key.member.spending.spent(period_of(key.member.budget_period))
                 members[name, person] = {"person": person, "name": name, "spent_usd": _usd(spent)}

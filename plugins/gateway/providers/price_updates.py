@@ -72,6 +72,8 @@ class PriceUpdates:
         self._workers = workers
         self._settings = settings
         self._use = use
+        self._checked: tuple[list[bytes], list[Notice]] = [], []
+        """The lists that were checked last, and their notices. A check compares each model with all before it."""
         self._lock = trio.Lock()
         self._stored = dict.fromkeys(KINDS, _NO_LIST)
         self._copy_at: float | None = None
@@ -183,13 +185,17 @@ class PriceUpdates:
 
     async def notices(self) -> list[str]:
         """What the lists say without effect. A list that an earlier release has stored may have any fault."""
-        notices: list[Notice] = []
         in_use = self._in_use()
-        for kind, (loaded, providers) in in_use.items():
-            others = PriceList(in_use["fetched"].providers) if kind == "own" else PriceList()
-            if providers:
-                checked = (loaded.content, providers, others)
-                notices += await trio.to_thread.run_sync(check_list, *checked, limiter=self._ctx.threads)
+        contents = [each.loaded.content for each in in_use.values()]
+        if contents != self._checked[0]:
+            found: list[Notice] = []
+            for kind, (loaded, providers) in in_use.items():
+                others = PriceList(in_use["fetched"].providers) if kind == "own" else PriceList()
+                if providers:
+                    checked = (loaded.content, providers, others)
+                    found += await trio.to_thread.run_sync(check_list, *checked, limiter=self._ctx.threads)
+            self._checked = contents, found
+        notices = list(self._checked[1])
         if in_use["own"] is not self._stored["own"]:
             notices.append(Notice(_IS_COPY.format(in_use["fetched"].loaded.source)))
         elif in_use["own"].providers and is_published(in_use["own"]):

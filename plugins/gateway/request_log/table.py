@@ -45,6 +45,10 @@ _ERASE: Final = """
 UPDATE gateway.requests SET {change}, prompt = NULL, answer = NULL, failures = NULL
  WHERE number = ANY(ARRAY(SELECT number FROM gateway.requests WHERE {condition} LIMIT %(limit)s))
 """
+_DELETE_OLD: Final = """
+DELETE FROM gateway.requests WHERE number = ANY(ARRAY(
+    SELECT number FROM gateway.requests WHERE at < %s ORDER BY at LIMIT %s))
+"""
 _WITHOUT: Final = {
     "customer": "customer = %(erased)s",
     "tag": "tags = %(erased)s::text || array_remove(array_remove(tags, %(tag)s), %(erased)s)",
@@ -86,7 +90,8 @@ async def fetch_one(postgres: "Postgres", number: int) -> Logged | None:
 
 async def delete_old(postgres: "Postgres", before: float) -> None:
     """Delete requests made earlier than `before` (Unix seconds)."""
-    await postgres.execute("DELETE FROM gateway.requests WHERE at < %s", (before,))
+    while await postgres.execute(_DELETE_OLD, (before, ERASED_PER_STATEMENT)) == ERASED_PER_STATEMENT:
+        pass
 
 
 async def erase_rows(postgres: "Postgres", erased: Labels) -> int:

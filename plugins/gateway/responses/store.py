@@ -27,6 +27,11 @@ PRUNE_INTERVAL_S: Final = 600.0
 _ID: Final = re.compile(r"[\w.-]{1,256}", re.ASCII)
 _COLUMNS: Final = "id, tenant, previous, provider, items, input, document"
 _IS_KEPT: Final = "made_at > now() - make_interval(secs => %s)"
+_PRUNED_AT_ONCE: Final = 500
+_PRUNE: Final = f"""
+DELETE FROM gateway.responses WHERE ctid = ANY(ARRAY(
+    SELECT ctid FROM gateway.responses WHERE NOT {_IS_KEPT} ORDER BY made_at LIMIT {_PRUNED_AT_ONCE}))
+"""
 _RENEWAL_SHARE: Final = 0.01
 """An earlier turn is renewed once this share of its time has passed, so that most turns rewrite no earlier row."""
 # A locked row is being renewed or deleted by another request.
@@ -209,8 +214,8 @@ class ResponseStore:
             self._forget(*name)
         if self._postgres is not None:
             with unavailable():
-                query = f"DELETE FROM gateway.responses WHERE NOT {_IS_KEPT}"
-                await self._postgres.execute(query, (self.settings.kept,))
+                while await self._postgres.execute(_PRUNE, (self.settings.kept,)) == _PRUNED_AT_ONCE:
+                    pass
         await self.owners.prune()
         await self.issuers.prune()
 

@@ -87,9 +87,16 @@ async function save(form) {
   }
   const done = form.dataset.save === "settle" ? "Settled" : "Saved";
   const saved = tell([hasSecret ? "" : `${done} ${name}.`, data.warning ?? ""].join(" "));
-  history.replaceState(null, "", location.pathname);
+  history.replaceState(null, "", addressWithoutForm());
   await show(location.href);
   (hasSecret ? made : saved).focus();
+}
+
+/** The address of the same rows, with no form open. */
+function addressWithoutForm() {
+  const address = new URL(location.href);
+  for (const name of ["key", "team", "settle", "before"]) address.searchParams.delete(name);
+  return address;
 }
 
 /** Whether the host may have done what the request asked for. @param {unknown} error */

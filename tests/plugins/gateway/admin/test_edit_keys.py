@@ -84,7 +84,7 @@ async def test_the_page_shows_unsettled_money_only_where_there_is_some(
         await make(house, "alice", budget_usd=5)
         assert "nsettled" not in (await house.http.get("/gateway/keys")).text
         row = await listed(house) | {"spent_usd": 1.0, "unsettled_usd": 0.25}
-        monkeypatch.setattr(house.gateway.keys, "listed", lambda: [row])
+        monkeypatch.setattr(house.gateway.keys, "listed", lambda _: [row])
         assert "$0.25 is unsettled" in (await house.http.get("/gateway/keys")).text
 
 

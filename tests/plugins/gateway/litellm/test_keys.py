@@ -45,7 +45,7 @@ async def test_keys_move_once_and_later_imports_take_only_changes(tmp_path, post
         moved = own | dict.fromkeys(("app-2", "gone"), (5, 2, "litellm"))
         assert await imported() == (shown, moved)
         assert await imported() == ([line for line in shown if line.startswith("leave")], moved)
-        assert house.gateway.keys.teams.listed()[0]["spent_usd"] == 7
+        assert house.gateway.keys.teams.listed(house.gateway.keys.teams.names())[0]["spent_usd"] == 7
         await imported("proxy.max_budget")
         statuses = [(await ask(house, key)).status_code for key in ("app", "of-team", "blocked", "orphan", "old")]
         assert statuses == [200, 403, 401, 401, 401]
@@ -115,7 +115,7 @@ async def test_an_edit_stays_until_litellm_changes_that_limit(tmp_path, postgres
             await house.http.put("/api/gateway/teams/R-D", json={"budget_usd": 8})
             connection.execute("""UPDATE "LiteLLM_TeamTable" SET models = '{spare}'""")
             assert await after("rpm_limit = 9") == edited | {"requests_per_minute": 9}
-            [team] = (each for each in house.gateway.keys.teams.listed() if each["name"] == "R-D")
+            [team] = house.gateway.keys.teams.listed(["R-D"])
             assert (team["models"], team["budget_usd"]) == (["spare"], 8)
             assert await after("blocked = true") is None
             assert await after("blocked = false, rpm_limit = NULL") == edited
