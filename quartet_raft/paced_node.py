@@ -1,5 +1,6 @@
 """The core as a replica runs it, where the state machine takes time and a snapshot's file can go bad."""
 
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
@@ -7,7 +8,9 @@ from quartet_raft.core.effects import Answer
 from quartet_raft.core.messages import AppendEntries, Entry, Message, SnapshotResponse
 from quartet_raft.core.node import LEADER, Node
 from quartet_raft.core.progress import SNAPSHOT, Progress
+from quartet_raft.core.sessions import SessionsLoader
 from quartet_raft.storage import StorageDamaged
+from quartet_raft.storage.parts import Parts
 from quartet_raft.storage.snapshot_files import damage_of
 
 ENTRIES_MAX: Final = 1024
@@ -16,8 +19,10 @@ ENTRIES_MAX: Final = 1024
 class PacedNode(Node):
     """Its effects have no entries to apply. The shell takes them from `next_entries` when it has time."""
 
-    __slots__ = ()
+    __slots__ = ("open_loader",)
     hands_out_entries = False
+    open_loader: Callable[[], SessionsLoader | None]
+    """The shell sets it. A loader reads a snapshot as it arrives, so that the restore at its end is short."""
 
     @property
     def backlog(self) -> int:
@@ -53,6 +58,12 @@ class PacedNode(Node):
             previous = (0, 0) if term < 0 or peer.state == SNAPSHOT else (peer.next - 1, term)
             signs.append(AppendEntries(self.term, self.id, peer.id, *previous, self.commit_index, 0, ()))
         return signs
+
+    def _open_buffer(self) -> Parts:
+        return Parts(loader=self.open_loader())
+
+    def _data_in(self, buffer: Parts) -> Parts:
+        return buffer
 
     def _send_chunk(self, peer: Progress) -> None:
         """A damaged snapshot remembers its damage. The peer waits until the `Snapshotter` has replaced it."""

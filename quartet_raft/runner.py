@@ -121,6 +121,7 @@ class NodeRunner:
         self.applier: Applier | None = None
         if isinstance(node, PacedNode):
             assert comparison is not None
+            node.open_loader = machine.open_loader
             self.applier = Applier(node, machine, self._callers, comparison, lambda: self._give_signs_of_life(node))
             self.snapshots.busy = self.applier.busy
         self._timeouts = Timeouts()

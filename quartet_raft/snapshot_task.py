@@ -17,6 +17,7 @@ from quartet_raft.core.node import Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import SNAPSHOT_EVERY
 from quartet_raft.storage import Storage
+from quartet_raft.storage.parts import Parts
 from quartet_raft.storage.snapshot_files import damage_of
 
 STRETCH_BYTES: Final = 4 * 1024 * 1024
@@ -161,13 +162,16 @@ class Snapshotter:
 
 def restore_machine(machine: Sessions, snapshot: Snapshot) -> None:
     """Restore in parts if the machine can, so that the snapshot is never in memory as a whole."""
-    loader = machine.open_loader()
-    if loader is None:
-        machine.restore(snapshot.data[:])
-        return
-    for at in range(0, len(snapshot.data), LOAD_BYTES):
-        loader.add(snapshot.data[at : at + LOAD_BYTES])
-    machine.restore_loaded(loader)
+    data = snapshot.data
+    if isinstance(data, Parts) and data.loader is not None:
+        loader, data.loader = data.loader, None
+        machine.restore_loaded(loader)
+    elif (fresh := machine.open_loader()) is not None:
+        for at in range(0, len(data), LOAD_BYTES):
+            fresh.add(data[at : at + LOAD_BYTES])
+        machine.restore_loaded(fresh)
+    else:
+        machine.restore(data[:])
 
 
 def freeze(node: Node, machine: Sessions) -> Frozen:

@@ -102,6 +102,26 @@ class Blocks:
             del self._blocks[place], self._firsts[place], self._epochs[place]
         return value
 
+    def pop_range(self, first: bytes, end: bytes | None) -> tuple[list[bytes], list[bytes]]:
+        """Remove the keys that `count` counts, and return them in order, with their values."""
+        if end is not None and end <= first:
+            return [], []
+        keys, values, _ = self.page(first, end, self._size)
+        places = self.places_of(first, end)
+        inner = slice(places.start + 1, places.stop - 1)
+        outer = keys
+        if len(places) > 2:
+            low = bisect_left(keys, self._firsts[inner.start])
+            high = bisect_left(keys, self._firsts[inner.stop])
+            outer = keys[:low] + keys[high:]
+            self._size -= high - low
+            for limit in self._firsts[inner]:
+                self._orders.pop(limit, None)
+            del self._blocks[inner], self._firsts[inner], self._epochs[inner]
+        for key in outer:
+            self.pop(key)
+        return keys, values
+
     def items_from(self, first: bytes) -> Iterator[tuple[bytes, bytes]]:
         """The items from a key on, in order. The map must not change meanwhile."""
         for place in range(bisect_right(self._firsts, first) - 1, len(self._blocks)):

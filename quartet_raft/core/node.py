@@ -70,6 +70,7 @@ from quartet_raft.core.messages import (
     NOOP,
     AppendEntries,
     AppendResponse,
+    Data,
     Entry,
     InstallSnapshot,
     Message,
@@ -256,7 +257,7 @@ class Node:
         self._answers: list[Answer] = []
         self._restore: Snapshot | None = snapshot if snapshot.index else None
         self._install: tuple[int, Snapshot] | None = None
-        self._incoming: tuple[int, int, int, bytearray] | None = None
+        self._incoming: tuple[int, int, int, Any] | None = None
         self._forwarded: dict[int, int] = {}
         self._own_ready: list[tuple[int, tuple[int, ...]]] = []
         self._transferred: tuple[int, int] | None = None
@@ -1318,24 +1319,31 @@ class Node:
         if data is not None:
             self._install_snapshot(message, data)
 
-    def _receive_chunk(self, message: InstallSnapshot) -> bytes | None:
+    def _receive_chunk(self, message: InstallSnapshot) -> Data | None:
         """Add a chunk. Return the snapshot's data once it is complete, else None."""
         incoming = self._incoming
         if incoming is None or incoming[:3] != (message.sender, message.index, message.snapshot_term):
-            incoming = self._incoming = (message.sender, message.index, message.snapshot_term, bytearray())
+            incoming = self._incoming = (message.sender, message.index, message.snapshot_term, self._open_buffer())
         buffer = incoming[3]
         if message.offset == len(buffer):
-            buffer += message.data
+            buffer.extend(message.data)
             if message.done:
                 self._incoming = None
-                return bytes(buffer)
+                return self._data_in(buffer)
         answer = SnapshotResponse(
             term=self.term, sender=self.id, to=message.sender, index=message.index, offset=len(buffer)
         )
         self._sends.append(answer)
         return None
 
-    def _install_snapshot(self, message: InstallSnapshot, data: bytes) -> None:
+    def _open_buffer(self) -> Any:
+        """Takes the chunks of a snapshot by `extend`, and has a length."""
+        return bytearray()
+
+    def _data_in(self, buffer: Any) -> Data:
+        return bytes(buffer)
+
+    def _install_snapshot(self, message: InstallSnapshot, data: Data) -> None:
         index, term = message.index, message.snapshot_term
         if self._log_holds(index, term):
             # "If existing log entry has same index and term as snapshot's last included entry, retain log entries

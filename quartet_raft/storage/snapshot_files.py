@@ -25,6 +25,7 @@ from quartet_raft.core.messages import Snapshot
 from quartet_raft.storage.errors import StorageDamaged
 from quartet_raft.storage.files import Files
 from quartet_raft.storage.names import snapshots_in, unfinished_in
+from quartet_raft.storage.parts import Parts
 
 MAGIC: Final = b"QRAFTSN2"
 OLD_MAGIC: Final = b"QRAFTSNP"
@@ -104,7 +105,8 @@ class StoredData:
 
 def damage_of(snapshot: Snapshot) -> str:
     """What a read has found wrong with a snapshot's file; "" if nothing."""
-    return snapshot.data.damage if isinstance(snapshot.data, StoredData) else ""
+    data = snapshot.data.stored if isinstance(snapshot.data, Parts) else snapshot.data
+    return data.damage if isinstance(data, StoredData) else ""
 
 
 def path_of(folder: Path, index: int, term: int) -> Path:
@@ -176,7 +178,9 @@ def write_snapshot(folder: Path, snapshot: Snapshot, files: Files) -> None:
     try:
         for at in range(0, len(snapshot.data), PART_BYTES):
             writer.write(snapshot.data[at : at + PART_BYTES])
-        writer.finish()
+        stored = writer.finish().data
+        if isinstance(snapshot.data, Parts):
+            snapshot.data.move_to(stored)
     finally:
         writer.close()
 

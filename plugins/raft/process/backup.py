@@ -20,8 +20,9 @@ from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.store import Store
 from quartet_raft.machine import MachineError
 from quartet_raft.network.directory import Address, Directory, Peer, forget_founder, group_of, holds_a_log
-from quartet_raft.snapshot_task import Frozen
+from quartet_raft.snapshot_task import Frozen, restore_machine
 from quartet_raft.storage import Storage, StorageDamaged, StorageError
+from quartet_raft.storage.parts import Parts
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head, read_file
 
 PART_BYTES: Final = 256 * 1024
@@ -81,7 +82,7 @@ def load_store(snapshot: Snapshot | None, entries: tuple[Entry, ...] = ()) -> tu
     sessions = ReceiptSessions(store)
     store.index = lambda: sessions.applied_index
     try:
-        sessions.restore(snapshot.data[:] if snapshot else b"")
+        restore_machine(sessions, snapshot or Snapshot(0, 0, b"", b""))
         for entry in entries:
             sessions.apply(entry)
     except MachineError as error:
@@ -106,7 +107,7 @@ def bumped(sessions: Sessions, store: Store, bump: int, term: int, configuration
         for owner in list(store.timers.owners(b"")):
             if (timer := store.timers.get(owner)) and (ttl_ms := timer[0]):
                 store.timers.renew(owner, ttl_ms)
-    return Snapshot(sessions.applied_index, term, configuration, sessions.snapshot())
+    return Snapshot(sessions.applied_index, term, configuration, Parts(sessions.freeze()))
 
 
 class BumpNeeded(Exception):

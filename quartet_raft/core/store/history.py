@@ -90,10 +90,10 @@ class History:
         self._changes.append(change)
         self.size_bytes += CHANGE_OVERHEAD_BYTES + len(change[2]) + len(change[3]) + len(change[4])
 
-    def load(self, changes: list[Change], size_bytes: int) -> None:
-        """Keep these changes, after `clear`. `size_bytes` is the length of their keys and values."""
-        self._changes = changes
-        self.size_bytes = size_bytes + len(changes) * CHANGE_OVERHEAD_BYTES
+    def extend(self, changes: list[Change], size_bytes: int) -> None:
+        """Keep these changes. `size_bytes` is the length of their keys and values."""
+        self._changes += changes
+        self.size_bytes += size_bytes + len(changes) * CHANGE_OVERHEAD_BYTES
 
     def trim(self, bytes_max: int) -> None:
         """Forget the oldest changes beyond a size. The latest revision stays whole, for the watchers that wait."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from heapq import merge
-from itertools import groupby, starmap, takewhile
+from itertools import groupby, repeat, starmap, takewhile
 from operator import itemgetter
 from typing import Final, Protocol
 
@@ -19,6 +19,8 @@ ATTACHED_BLOCK_MAX: Final = 64
 """The end of each lease sorts one block of the leases' keys, and thousands of leases may end in one command."""
 OLD_STAMP: Final = STAMP.pack(1, 1, 1, 0)
 """The stamp of every key from before the upgrade. Nodes that began from different snapshots know no more in common."""
+LEASE_PLACE: Final = slice(STAMP.size - 8, STAMP.size)
+NO_LEASE: Final = bytes(8)
 
 KEY_OWNER: Final = b"k"
 LEASE_OWNER: Final = b"l"
@@ -47,6 +49,12 @@ def lease_owner(lease: int) -> bytes:
 def lease_of(owner: bytes) -> int:
     """The opposite of `lease_owner`."""
     return int.from_bytes(owner[1:], "big", signed=True)
+
+
+def _after_all_with(prefix: bytes) -> bytes:
+    """The lowest name above all names that have this prefix, which must not consist of 0xFF alone."""
+    kept = prefix.rstrip(b"\xff")
+    return kept[:-1] + bytes([kept[-1] + 1])
 
 
 def is_in_range(key: bytes, first: bytes, end: bytes) -> bool:
@@ -224,10 +232,38 @@ class Keyspace:
             self.listener.changed(key, None)
         return True
 
-    def load(self, key: bytes, stamped: bytes) -> None:
-        """Hold a stamped value that has no lease, without a change in the history."""
+    def delete_range(self, first: bytes, end: bytes) -> tuple[list[bytes], list[bytes]]:
+        """Delete a range, and return its keys and their stamped values. Every node does that in one piece."""
+        if not end:
+            stamped = self.values.get(first)
+            return ([first], [stamped]) if stamped and self.delete(first) else ([], [])
+        keys, values = self.values.pop_range(first, None if end == FROM_KEY else end)
+        if self.timers.size_bytes:
+            has_lifetimes = next(self.timers.owners(KEY_OWNER), None) is not None
+            for key, before in zip(keys, values, strict=True):
+                if has_lifetimes or before[LEASE_PLACE] != NO_LEASE:
+                    self._detach(key, before)
+        self._note_deleted(keys, values)
+        return keys, values
+
+    def _note_deleted(self, keys: list[bytes], values: list[bytes]) -> None:
+        if not keys:
+            return
+        size_bytes = sum(map(len, keys)) + sum(map(len, values))
+        self._key_bytes -= size_bytes + len(keys) * (KEY_OVERHEAD_BYTES - STAMP.size)
+        self._is_dirty = self.revision > 0
+        changes = zip(repeat(self.written_revision), repeat(self.index()), keys, repeat(b""), values)
+        self.history.extend(list(changes), size_bytes)
+        if (listener := self.listener) is not None:
+            for key in keys:
+                listener.changed(key, None)
+
+    def load(self, key: bytes, stamped: bytes, lease: int = 0) -> None:
+        """Hold a stamped value, without a change in the history."""
         self.values.put(key, stamped)
         self._key_bytes += _key_bytes(key, stamped)
+        if lease:
+            self._attached.put(lease_owner(lease) + key, b"")
 
     def load_all(self, values: Blocks, size_bytes: int, attached: Blocks) -> None:
         """Hold these stamped values and no others. `size_bytes` is their length with that of their keys."""
@@ -244,9 +280,13 @@ class Keyspace:
 
     def end(self, owner: bytes) -> int:
         """End a lease with its keys, or a key with a lifetime, in a revision of its own. Returns the number of keys."""
-        keys = self.keys_of(lease_of(owner)) if owner.startswith(LEASE_OWNER) else [owner[1:]]
-        for key in keys:
-            self.delete(key)
+        if owner.startswith(LEASE_OWNER):
+            names, _ = self._attached.pop_range(owner, _after_all_with(owner))
+            keys = [name[len(owner) :] for name in names]
+            self._note_deleted(keys, [self.values.pop(key) or b"" for key in keys])
+        else:
+            keys = [owner[1:]]
+            self.delete(keys[0])
         self.timers.cancel(owner)
         self.commit()
         return len(keys)

@@ -12,7 +12,14 @@ from typing import Any, Final
 from quartet_raft.core.blocks import BLOCK_MAX, Block, Blocks
 from quartet_raft.core.store.commands import Limits
 from quartet_raft.core.store.history import STAMP, Change
-from quartet_raft.core.store.keyspace import ATTACHED_BLOCK_MAX, LEASE_OWNER, Keyspace, lease_owner
+from quartet_raft.core.store.keyspace import (
+    ATTACHED_BLOCK_MAX,
+    LEASE_OWNER,
+    LEASE_PLACE,
+    NO_LEASE,
+    Keyspace,
+    lease_owner,
+)
 from quartet_raft.core.store.snapshots import CHANGE, HEAD, HISTORY, ITEM, KEY, MAGIC, TIMER_ITEM, restore_old
 from quartet_raft.core.store.timers import TIMER, Timers
 
@@ -20,8 +27,6 @@ _START_BYTES: Final = len(MAGIC) + HEAD.size
 _END: Final = b"\xff" * ITEM.size
 """Stands for the head after the last item."""
 _SHAPES_MAX: Final = 10_000
-_LEASE: Final = slice(STAMP.size - 8, STAMP.size)
-_NO_LEASE: Final = bytes(8)
 
 
 class _Shapes(dict[bytes, tuple[Callable[[bytes, int], tuple[Any, ...]], int]]):
@@ -86,8 +91,10 @@ class Loader:
         if not self._head and not self._unread.startswith(MAGIC):
             restore_old(keys, b"".join([self._unread, *self._old_parts]))
             return
+        if not self._head:
+            raise ValueError("a snapshot of the store is cut short")
         self.add(_END)
-        if self._unread[0] > HISTORY and self._unread != _END and self._head:
+        if self._unread[0] > HISTORY and self._unread != _END:
             raise ValueError(f"a snapshot of the store holds an item of the unknown kind {self._unread[0]}")
         if self._unread != _END or self._is_damaged:
             raise ValueError("a snapshot of the store is cut short")
@@ -98,7 +105,7 @@ class Loader:
         keys.limits = Limits(*self._head[4:6])
         keys.timers = self._timers
         keys.history.clear(compacted, forgotten_index)
-        keys.history.load(self._changes, self._changes_bytes)
+        keys.history.extend(self._changes, self._changes_bytes)
 
     def _read(self, data: bytes, at: int) -> int:
         """Read whole items of one kind, and return where they end."""
@@ -135,10 +142,10 @@ class Loader:
     def _note_leases(self, block: Block) -> None:
         keys_by_lease = self._keys_by_lease
         for key, stamped in block.items():
-            keys_by_lease[stamped[_LEASE]].append(key)
+            keys_by_lease[stamped[LEASE_PLACE]].append(key)
 
     def _attached(self) -> Blocks:
-        self._keys_by_lease.pop(_NO_LEASE, None)
+        self._keys_by_lease.pop(NO_LEASE, None)
         names: list[bytes] = []
         for lease, keys in self._keys_by_lease.items():
             owner = lease_owner(int.from_bytes(lease, "little", signed=True))

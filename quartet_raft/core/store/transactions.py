@@ -162,11 +162,9 @@ def _run(keys: Keyspace, operation: Operation, path: Iterator[bool], read: Range
     if isinstance(operation, Range):
         return read(keys, operation) if read else _UNREAD
     if isinstance(operation, DeleteRange):
-        names, previous = keys.keys_in(operation.key, operation.end), Records([], [])
-        if read and operation.prev_kv:
-            previous = Records(names, [stamped for _, stamped in keys.stamped(operation.key, operation.end)])
-        deleted = sum(map(keys.delete, names))
-        return DeleteResult(keys.written_revision, deleted, previous)
+        names, values = keys.delete_range(operation.key, operation.end)
+        previous = Records(names, values) if read and operation.prev_kv else Records([], [])
+        return DeleteResult(keys.written_revision, len(names), previous)
     succeeded = next(path)
     branch = operation.success if succeeded else operation.failure
     results = tuple([_run(keys, inner, path, read) for inner in branch])

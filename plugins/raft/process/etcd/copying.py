@@ -10,7 +10,7 @@ import httpx
 from google.protobuf.message import DecodeError
 
 from host.api import HostError
-from plugins.raft.process.backup import bumped, load_store, make_folder, require_no_log
+from plugins.raft.process.backup import PART_BYTES, bumped, load_store, make_folder, require_no_log
 from plugins.raft.process.etcd.messages import WRITE_BYTES_MAX
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
 from plugins.raft.process.revision_jump import jump_to_clock
@@ -50,8 +50,11 @@ def import_etcd(
     # The copy lacks the events of etcd's last revision, so the history must begin after that one.
     jump = jump_to_clock(store.revision) if bump is None else missed + max(bump, 1)
     snapshot = bumped(sessions, store, jump, 1, encode_configuration(Configuration(tuple(sorted(peers)))))
+    crc = 0
+    for at in range(0, len(snapshot.data), PART_BYTES):
+        crc = crc32(snapshot.data[at : at + PART_BYTES], crc)
     for number, own in folders.items():
-        make_folder(own, number, peers, name, snapshot, crc32(snapshot.data[:]))
+        make_folder(own, number, peers, name, snapshot, crc)
     sizes = {"keys": len(store), "leases": store.lease_count, "bytes": store.size_bytes}
     report = {"folders": list(map(str, folders.values())), **sizes, "revision": store.revision, "missed": missed}
     return report | {"too_large": too_large}

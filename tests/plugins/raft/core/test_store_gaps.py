@@ -322,5 +322,5 @@ def test_a_restore_ends_quiet_watches():
     churn(store, [b"z"] * 2)
     assert watched(store, b"a", b"", 2) == []
     sessions = Sessions(Store())
-    sessions.restore(bumped(Sessions(store), store, 1000, 1, b"").data)
+    sessions.restore(bumped(Sessions(store), store, 1000, 1, b"").data[:])
     assert watched(sessions.machine, b"a", b"", 2) is None
