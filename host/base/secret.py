@@ -145,7 +145,7 @@ def resolve_secret(reference: Mapping[Any, Any], context: Mapping[str, Any]) -> 
     Raises:
         PydanticCustomError: the reference is malformed, or there is nothing behind it.
     """
-    env = context.get("env", os.environ)
+    env: Mapping[str, str] = context.get("env", os.environ)
     match dict(reference):
         case {"env": str(name), **rest} if name and not rest:
             if not env.get(name):

@@ -54,7 +54,7 @@ class Essentials(NamedTuple):
     log: Log
 
 
-RECORDS: Final = {"server": Server, "admin": Admin, "data": Data, "log": Log}
+RECORDS: Final[Mapping[str, Any]] = {"server": Server, "admin": Admin, "data": Data, "log": Log}
 
 
 def read_essentials(path: Path | None, env: Mapping[str, str], sets: Sequence[str] = ()) -> Essentials | None:

@@ -11,7 +11,8 @@ import trio
 from watchfiles import Change, awatch
 
 from host.config.settings import Settings
-from host.loader.discovery import BUILT_IN_FOLDER, find_candidates
+from host.loader import BUILT_IN_FOLDER
+from host.loader.discovery import find_candidates
 
 SUFFIXES: Final = (".py", ".sql", ".html", ".js", ".css")
 """Other files of a folder may be data that the plugin itself writes."""

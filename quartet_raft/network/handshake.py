@@ -12,7 +12,7 @@ whoever can change packets on the way can speak for a node afterwards.
 import hmac
 import secrets
 from dataclasses import dataclass, field, replace
-from typing import Annotated, Final, Literal, TypeVar
+from typing import Annotated, Final, Literal, TypeVar, cast
 
 import trio
 from pydantic_core import ValidationError, to_json
@@ -154,7 +154,7 @@ def decode_record(payload: bytes, kind: type[Record]) -> Record:
     if payload[: len(MAGIC)] != MAGIC or len(payload) > HANDSHAKE_BYTES_MAX:
         raise WireError("the connection does not begin with a handshake of this protocol")
     try:
-        record: Record = validator_of(kind).validate_json(payload[len(MAGIC) :])
+        record: Record = validator_of(cast("type", kind)).validate_json(payload[len(MAGIC) :])
     except ValidationError as error:
         raise WireError(f"a {kind.__name__} cannot be read: {error.errors()[0]['msg']}") from None
     return record

@@ -10,7 +10,11 @@ from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin, 
 
 from pydantic_core import CoreSchema, SchemaValidator, core_schema
 
-_PLAIN: Final = {int: core_schema.int_schema, bool: core_schema.bool_schema, str: core_schema.str_schema}
+_PLAIN: Final[dict[type, CoreSchema]] = {
+    int: core_schema.int_schema(),
+    bool: core_schema.bool_schema(),
+    str: core_schema.str_schema(),
+}
 
 
 @cache
@@ -22,7 +26,7 @@ def validator_of(record: type) -> SchemaValidator:
 def _schema_of(kind: Any) -> CoreSchema:
     origin, arguments = get_origin(kind), get_args(kind)
     if kind in _PLAIN:
-        return _PLAIN[kind]()
+        return _PLAIN[kind]
     if origin is Annotated:
         return core_schema.str_schema(max_length=arguments[1])
     if origin is Literal:

@@ -115,3 +115,11 @@ def test_a_broken_import_behind_lazy_hooks_fails_the_load(tmp_path: Path, monkey
 def test_the_options_of_spend_are_the_parameters_of_its_report() -> None:
     descriptions = {name: field.description.lower() for name, field in SpendQuery.model_fields.items()}
     assert {name: text.lower() for name, (_, text) in PARAMETERS.items()} == descriptions
+
+
+def test_a_host_has_imported_the_toolkit_of_requests_before_its_first_one() -> None:
+    modules = {f"host{module}" for module in api._MODULES if module.startswith((".asgi", ".base"))}
+    modules -= {"host.base.blocking_client", "host.base.plugin_hookspec", "host.base.tls.https"}
+    script = f"import host.application, sys; print(sorted({modules} - sys.modules.keys()))"
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
+    assert done.stdout == "[]\n"

@@ -22,7 +22,12 @@ This page lists the commands that begin with `quartet {name}`. All of them also 
 [the common options](../operating/command-line.md#common-options), such as `--config`."""
 _COMMON_OPTIONS: Final = """\
 Every command that reads [the configuration](configuration.md) takes these options, after the command or after any of \
-its subcommands."""
+its subcommands.
+
+A command that only sends a request, such as `quartet gateway keys list`, reads just the site's address, the admin \
+token, the data folder and the log's settings.
+So do `quartet admin` and the commands of Raft and Liveboard. They may overlook a mistake elsewhere in the file, which \
+`quartet check-config` finds."""
 
 
 def pages() -> list[Page]:

@@ -57,7 +57,7 @@ _COMPUTED: Final = {
     "plugins/raft/kv_client.py:problem_of": PASSED_ON,
     "plugins/raft/lab/live/operator.py:_told": PASSED_ON,
     "plugins/raft/process/http.py:anything": _NOT_READY,
-    "plugins/raft/process/http.py:problem_of_members": PASSED_ON,
+    "plugins/raft/process/store_app.py:problem_of_members": PASSED_ON,
     "plugins/raft/process/probes.py:readyz": _NOT_READY,
     "quartet_raft/network/members.py:add": Computed(
         "The message says why the node does not fit. "

@@ -6,7 +6,7 @@ from benchmarks.sweep.parts.raft import lab, library, store
 from benchmarks.sweep.session import Sweep
 
 SIZES: Final = (
-    f"The usual lab has {lab.KEYS} keys, and its recording has their writes. The usual store has {store.KEYS:,} keys "
+    f"The usual lab has taken {lab.WRITES} writes, which are in its recording. The usual store has {store.KEYS:,} keys "
     f"of up to {store.VALUE_BYTES_MAX} bytes, and {store.LEASES:,} leases. "
     f"The library's machine has {library.ITEMS:,} items."
 )

@@ -1,12 +1,14 @@
 """The lab's routes, page and commands, and the commands of the simulation."""
 
+import json
 import time
 from typing import Final
 
 from benchmarks.sweep.session import Sweep
 from benchmarks.sweep.site import Site, open_site
 
-KEYS: Final = 150
+WRITES: Final = 150
+_KEYS: Final = 100
 API: Final = "/api/raft"
 _RULE: Final = "term-and-vote-persisted"
 _CONFIG: Final = "plugins.raft = { actions_per_s = 1000, actions_burst = 1000, election_timeout = 1 }"
@@ -20,8 +22,8 @@ _FAULTS: Final = (
 def run(sweep: Sweep) -> None:
     with open_site(sweep, _CONFIG) as site:
         _wait_for_leader(site)
-        for number in range(KEYS * sweep.scale):
-            site.http.put(f"{API}/kv/key-{number}", json={"value": sweep.random.randbytes(100).hex()})
+        for number in range(WRITES * sweep.scale):
+            site.http.put(f"{API}/kv/key-{number % _KEYS}", json={"value": sweep.random.randbytes(100).hex()})
         _use(site)
         _replay(sweep, site)
         for order in _FAULTS.split(", "):
@@ -29,8 +31,9 @@ def run(sweep: Sweep) -> None:
             sweep.command("raft", "lab", *order.split())
     sweep.command("raft", "sim", "--seed", "11", "--steps", str(1000 * sweep.scale), bulk=True)
     sweep.command("raft", "soak", "--first", "700", "--seeds", str(sweep.scale), "--no-spec", bulk=True)
-    sweep.command("raft", "shrink", "--seed", "30", "--rule", _RULE, "--runs", str(sweep.scale), bulk=True)
-    sweep.command("raft", "rules", "--rule", _RULE, "--seeds-max", "1", bulk=True)
+    found = sweep.command("raft", "rules", "--rule", _RULE, bulk=True)
+    link = json.loads(found)["rules"][0]["link"]
+    sweep.command("raft", "shrink", "--link", link, "--runs", str(sweep.scale), bulk=True)
 
 
 def _wait_for_leader(site: Site) -> None:
