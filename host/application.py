@@ -24,7 +24,7 @@ import structlog
 import trio
 
 # No part of the host uses these, and a plugin that looks one up in a handler must not wait for its import.
-from host.api import Durations, PasswordHasher, merge_edit, read_cookie, read_json_file  # noqa: F401
+from host.api import Durations, PasswordHasher, merge_edit, print_result, read_cookie, read_json_file  # noqa: F401
 from host.base.crashes import join_host_errors
 from host.base.other_workers import Siblings
 from host.base.person import SIGN_IN_PLUGIN

@@ -1,4 +1,4 @@
-"""Loggers that import structlog at their first line, for the modules that small commands and Raft nodes load."""
+"""Loggers that import structlog at their first line, for the modules that small commands and `serve` load."""
 
 import logging
 import threading

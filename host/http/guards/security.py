@@ -217,7 +217,7 @@ def check_content_type(headers: Mapping[bytes, bytes], accepted: frozenset[bytes
     else:
         if found in accepted:
             return
-        from host.base.header_values import media_type  # A Raft node uses this module, and starts without Werkzeug.
+        from host.base.header_values import media_type  # A command that serves uses this module without Werkzeug.
 
         if media_type(found.decode("latin-1")).encode() in accepted:
             return

@@ -1,24 +1,20 @@
 """The operators' commands: `quartet frontrow sale`, `block`, `refund`, `audit` and others."""
 
 import getpass
-import re
 import sys
 import uuid
-from argparse import ArgumentParser, ArgumentTypeError, Namespace
-from collections.abc import Awaitable, Callable, Iterator
+from argparse import Namespace
+from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager
-from dataclasses import dataclass
-from pathlib import Path
 from typing import Any, Final
 
 import httpx
 
-from host.api import Command, HostError, HttpProblem, OutcomeUnknown, PluginContext, print_result
+from host.api import HostError, HttpProblem, OutcomeUnknown, PluginContext, print_result
 from plugins.frontrow import problems
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.office.operator_routes import OPERATIONS_LOG, RECONCILIATION, RECONCILIATION_S
-from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.plan_files import read_plan_file
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.office.tax_guard import RateUndecided
@@ -26,42 +22,10 @@ from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.venues import VenueExists
 
-PLACES_MAX: Final = 1000
-"""The highest limit that an event may have for one buyer."""
 _OPERATIONS_MAX: Final = 100
-_EVENT_HELP: Final = "the event's id, as `quartet frontrow events` lists it"
 
 Open = Callable[[PluginContext], AbstractAsyncContextManager[Office]]
 """Opens FrontRow in this process, beside the hosts that serve the same database."""
-
-
-@dataclass(frozen=True, slots=True)
-class _OfficeCommand:
-    name: str
-    help: str
-    run: Callable[[Office, Namespace], Awaitable[int]]
-    arguments: Callable[[ArgumentParser], None]
-    example: str
-    note: str = ""
-    """What the command's help says before its example."""
-
-    def opened_by(self, open_office: Open) -> Command:
-        """The command as the host runs it."""
-
-        def with_example(parser: ArgumentParser) -> None:
-            self.arguments(parser)
-            parser.epilog = f"{self.note}\n\nexample: quartet frontrow {self.example}".lstrip()
-
-        async def run(ctx: PluginContext, given: Namespace) -> int:
-            if self.run is _reconcile and ctx.config.payment_plugin:
-                return await _reconcile_in_host(ctx, given)
-            async with open_office(ctx) as office:
-                event_id = getattr(given, "event", None)
-                if event_id is not None and not await office.operators.has_event(event_id):
-                    return _complain(f"there is no event {event_id}")
-                return await self.run(office, given)
-
-        return Command(self.name, self.help, run, with_example)
 
 
 def _complain(text: str) -> int:
@@ -69,44 +33,9 @@ def _complain(text: str) -> int:
     return 1
 
 
-def _nothing(parser: ArgumentParser) -> None:
-    pass
-
-
-def _places(text: str) -> int:
-    """How many places a buyer may own. Raises `ArgumentTypeError`."""
-    if not (text.isascii() and text.isdecimal() and 1 <= int(text) <= PLACES_MAX):
-        raise ArgumentTypeError(
-            f"{text!r} is not a number from 1 to {PLACES_MAX}; without the option there is no limit"
-        )
-    return int(text)
-
-
-def _tax_rate(text: str) -> float:
-    """Raises `ArgumentTypeError`."""
-    if not re.fullmatch(r"[0-9]{1,2}(\.[0-9]{1,3})?", text):
-        raise ArgumentTypeError(f"{text!r} is not a percentage such as 19 or 5.5")
-    return float(text)
-
-
-def _event_name(text: str) -> str:
-    """Raises `ArgumentTypeError`."""
-    if not text.strip():
-        raise ArgumentTypeError("an event needs a name")
-    return text.strip()
-
-
 async def _events(office: Office, given: Namespace) -> int:
     print_result(await office.seats.inventory.all_events())
     return 0
-
-
-def _import_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "plan",
-        type=Path,
-        help="a venue's plan in JSON (schema at /api/frontrow/venue-schema), or a CSV table with one row per seat",
-    )
 
 
 async def _import(office: Office, given: Namespace) -> int:
@@ -119,21 +48,6 @@ async def _import(office: Office, given: Namespace) -> int:
     except HostError as error:
         return _complain(str(error))
     return 0
-
-
-def _put_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("venue", help=f"the id of a venue, or a sample: {', '.join(SAMPLES)}")
-    parser.add_argument("name", type=_event_name, help="what the event is called")
-    parser.add_argument(
-        "--tax-rate",
-        type=_tax_rate,
-        metavar="PERCENT",
-        help="the tax that all prices include, such as 7 or 0; a sale of places with a price opens only with it",
-    )
-    parser.add_argument("--draft", action="store_true", help="do not open the sale yet")
-    parser.add_argument(
-        "--places-per-buyer", type=_places, default=None, help=f"how many places one buyer may own, 1 to {PLACES_MAX}"
-    )
 
 
 async def _put_on_sale(office: Office, given: Namespace) -> int:
@@ -160,11 +74,6 @@ async def _put_on_sale(office: Office, given: Namespace) -> int:
     return 0
 
 
-def _sale_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("event", type=int, help=_EVENT_HELP)
-    parser.add_argument("state", choices=SALE_STATES, help="the new state of the sale")
-
-
 async def _sale(office: Office, given: Namespace) -> int:
     try:
         before = await office.operators.set_sale(given.event, given.state, getpass.getuser())
@@ -181,14 +90,6 @@ async def _sale(office: Office, given: Namespace) -> int:
     return 0
 
 
-def _block_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("event", type=int, help=_EVENT_HELP)
-    parser.add_argument(
-        "seats", type=int, nargs="+", help="ids of seats, as GET /api/frontrow/events/ID/seats lists them"
-    )
-    parser.add_argument("--release", action="store_true", help="offer the seats online again")
-
-
 async def _block(office: Office, given: Namespace) -> int:
     is_blocked = not given.release
     changed = await office.operators.set_blocked(given.event, given.seats, is_blocked, getpass.getuser())
@@ -202,11 +103,6 @@ async def _block(office: Office, given: Namespace) -> int:
     return _complain(f"these seats did not change, because they are sold, {state} or not of this event: {unchanged}")
 
 
-def _refund_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("order", help="the order's id, as `quartet frontrow orders` lists it")
-    parser.add_argument("--reason", default="by the house", help="why the order is refunded")
-
-
 async def _refund(office: Office, given: Namespace) -> int:
     try:
         order, _ = await office.operators.refund(str(uuid.UUID(given.order)), given.reason, getpass.getuser())
@@ -218,10 +114,6 @@ async def _refund(office: Office, given: Namespace) -> int:
     return _complain(
         f"the order is {order.state}, and only a confirmed one can be refunded; `cancel` ends an unpaid one"
     )
-
-
-def _orders_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--event", type=int, default=None, help="only of the event with this id")
 
 
 async def _orders(office: Office, given: Namespace) -> int:
@@ -286,10 +178,6 @@ async def _reconcile_in_host(ctx: PluginContext, given: Namespace) -> int:
     return 1 if found["differences"] or found.get("unanswered") else 0
 
 
-def _cancel_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("order", help="the id of an order that is not paid, or of a booking that cost nothing")
-
-
 async def _cancel(office: Office, given: Namespace) -> int:
     try:
         order_id = str(uuid.UUID(given.order))
@@ -315,89 +203,27 @@ async def _operations(office: Office, given: Namespace) -> int:
     return 0
 
 
-_COMMANDS: Final = (
-    _OfficeCommand("events", "List the events (performances) with their ids.", _events, _nothing, "events"),
-    _OfficeCommand(
-        "import",
-        "Import a venue's plan.",
-        _import,
-        _import_arguments,
-        "import arena.json",
-        note="Likely mistakes are listed under `warnings`, and the plan is imported in spite of them.\n"
-        "A CSV table has no prices, so its categories cost 0. Its plan gets the name of the file.",
-    ),
-    _OfficeCommand(
-        "put-on-sale",
-        "Create an event in a venue.",
-        _put_on_sale,
-        _put_arguments,
-        'put-on-sale arena "Closing night" --tax-rate 7',
-    ),
-    _OfficeCommand(
-        "sale",
-        "Open, pause or close a sale.",
-        _sale,
-        _sale_arguments,
-        "sale 3 paused",
-        note="Buyers can still pay for the holds that they have.\n"
-        "Opening a sale does not move the Start of sale that is set in the office.",
-    ),
-    _OfficeCommand(
-        "block",
-        "Keep seats back from the online sale, or release them.",
-        _block,
-        _block_arguments,
-        "block 3 1201 1202",
-        note="The command changes every seat that it can. It names the other seats, and then exits with 1.",
-    ),
-    _OfficeCommand(
-        "refund",
-        "Refund a paid order and free its seats.",
-        _refund,
-        _refund_arguments,
-        "refund 6f1c… --reason 'the show is off'",
-    ),
-    _OfficeCommand("cancel", "Cancel an unpaid order or a free booking.", _cancel, _cancel_arguments, "cancel 6f1c…"),
-    _OfficeCommand(
-        "orders",
-        "Export orders as CSV.",
-        _orders,
-        _orders_arguments,
-        "orders --event 3 > orders.csv",
-        note="The table includes rehearsals only while payments are not real. It then has the column is_rehearsal.",
-    ),
-    _OfficeCommand(
-        "reconcile",
-        "Compare orders with the payment provider's books.",
-        _reconcile,
-        _orders_arguments,
-        "reconcile",
-        note="The command exits with 1 if an order differs, or if the provider gives no answer about an order.\n"
-        "It includes rehearsals only while payments are not real.\n"
-        "It changes nothing. To record a missing refund, press Compare with the payment provider in the office.",
-    ),
-    _OfficeCommand(
-        "audit",
-        "Check that seats, orders and money agree.",
-        _audit,
-        _nothing,
-        "audit",
-        note="The command exits with 1 if a check fails.\n"
-        "Under `doubtful_invoices`, it also lists the invoices whose tax rate was never entered,\n"
-        "or differs from the current rate of their price category.\n"
-        "`uneven_orders` has the sums of each order whose places, invoices and journal differ.\n"
-        "`lost_numbers` has the numbers of the invoices and credit notes that a restore has dropped.",
-    ),
-    _OfficeCommand(
-        "operations",
-        "List the latest actions of the staff, and who did them.",
-        _operations,
-        _orders_arguments,
-        "operations --event 3",
-    ),
-)
+_RUNS: Final[dict[str, Callable[[Office, Namespace], Awaitable[int]]]] = {
+    "events": _events,
+    "import": _import,
+    "put-on-sale": _put_on_sale,
+    "sale": _sale,
+    "block": _block,
+    "refund": _refund,
+    "cancel": _cancel,
+    "orders": _orders,
+    "reconcile": _reconcile,
+    "audit": _audit,
+    "operations": _operations,
+}
 
 
-def commands(open_office: Open) -> Iterator[Command]:
-    """All office commands."""
-    return (command.opened_by(open_office) for command in _COMMANDS)
+async def run_in_office(name: str, open_office: Open, ctx: PluginContext, given: Namespace) -> int:
+    """Carry out the command with this name."""
+    if name == "reconcile" and ctx.config.payment_plugin:
+        return await _reconcile_in_host(ctx, given)
+    async with open_office(ctx) as office:
+        event_id = getattr(given, "event", None)
+        if event_id is not None and not await office.operators.has_event(event_id):
+            return _complain(f"there is no event {event_id}")
+        return await _RUNS[name](office, given)

@@ -29,7 +29,9 @@ NEEDS_MORE = {
     "is a server": ("raft node",),
     "simulates for seconds": ("raft soak", "raft rules", "liveboard soak"),
 }
-HEAVY_HELP = ("quartet frontrow", "quartet gateway import-redis-spend")
+HEAVY_HELP = tuple(f"quartet frontrow {word}" for word in ("stampede", "compare", "sale", "account"))
+HEAVY_HELP += ("quartet gateway import-redis-spend",)
+"""Their arguments come from the modules that do their work."""
 VALUES = {
     "ID": "1",
     "NODE": "1",
