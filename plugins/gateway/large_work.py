@@ -15,6 +15,8 @@ LARGE_BYTES: Final = 2**20
 LARGE_OBJECTS: Final = 3000
 """Translating so many JSON objects takes about 20 ms."""
 _OBJECT_BYTES_MIN: Final = 10
+_SAMPLE_STEP: Final = 37
+"""Counting in all bytes would add a tenth to the cost of a request that only passes through."""
 _TURN: Final = trio.lowlevel.RunVar[trio.CapacityLimiter]("the gateway's large work")
 
 
@@ -22,7 +24,7 @@ def is_large(json: bytes) -> bool:
     """Whether this JSON could hold up the event loop."""
     if len(json) < LARGE_OBJECTS * _OBJECT_BYTES_MIN:
         return False
-    return len(json) > LARGE_BYTES or json.count(b"{") > LARGE_OBJECTS
+    return len(json) > LARGE_BYTES or json[::_SAMPLE_STEP].count(b"{") * _SAMPLE_STEP > LARGE_OBJECTS
 
 
 async def computed[*Arguments, Result](

@@ -6,7 +6,6 @@ once and written in normal form. It then runs in a flight if it is cacheable, or
 
 import time
 from collections.abc import Awaitable, Collection, Mapping
-from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -16,12 +15,10 @@ from pydantic_core import to_json
 
 from host.api import HttpProblem, Receive, Scope, Send, person_of, read_body
 from plugins.gateway.api.allowance_headers import AllowanceHeaders, has_allowance
-from plugins.gateway.api.canary import place_of_caller
 from plugins.gateway.api.delivery import Delivery
 from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.api.file_references import inline_files
 from plugins.gateway.api.filtering import filter_request, filter_stored
-from plugins.gateway.api.forms import read_form
 from plugins.gateway.api.http_input import decoded
 from plugins.gateway.api.model_search import ModelSearch
 from plugins.gateway.api.models import model_document, models_document
@@ -34,10 +31,10 @@ from plugins.gateway.api.parsed_request import (
     expects_events,
     forwarded_of,
     parse_json,
-    parse_request,
     requested_model,
     variant_of,
 )
+from plugins.gateway.api.reading import body_of, read_conversation
 from plugins.gateway.api.refused_keys import log_refusal
 from plugins.gateway.api.response_routes import PATH as RESPONSES
 from plugins.gateway.api.response_routes import VISITORS
@@ -50,13 +47,12 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.cache_key import digest_of_body, narrowed_key
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, may_have_media, media_parts
+from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt
 from plugins.gateway.core.key_refusals import KeyRefusedError, UnknownSecretError
 from plugins.gateway.core.labels import customer_in, customer_in_unparsed, labels_in_headers, with_customer
 from plugins.gateway.core.media_tokens import has_picture_reader
 from plugins.gateway.core.normal_form import normal_form
-from plugins.gateway.core.operators_objects import operators_objects_in
-from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
+from plugins.gateway.core.provider_state import STATE_MEMBERS
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of, customer_asked_by
 from plugins.gateway.large_work import LARGE_BYTES, computed, is_large
@@ -67,7 +63,6 @@ from plugins.gateway.request_log.entries import FailedAttempt
 from plugins.gateway.request_log.failures import failures_of
 from plugins.gateway.request_log.log import Capture
 from plugins.gateway.responses.copies import copy_for
-from plugins.gateway.responses.guard import require_grants
 from plugins.gateway.upstream.attempt import RELAYED
 from plugins.gateway.upstream.billing import patience_s
 from plugins.gateway.upstream.calls import Call
@@ -91,17 +86,6 @@ class _Remembered(NamedTuple):
     cache_key: bytes
     rights: object
     customer: str
-
-
-@dataclass(slots=True)
-class _Read:
-    """What a request's conversation says. `names_objects`: it uses the operator's objects at a provider."""
-
-    parsed: ParsedRequest
-    media: Media
-    sticky: float
-    names_objects: bool
-    touches_state: bool
 
 
 class Api:
@@ -334,7 +318,7 @@ class Api:
         headers = exchange.headers
         rights = _rights_of(key)
         is_aside = is_large(exchange.raw)
-        body, raw, names_file = await computed(is_aside, _body_of, exchange)
+        body, raw, names_file = await computed(is_aside, body_of, exchange)
         if customer := customer_in(body):
             exchange.labels = with_customer(exchange.labels, customer)
         exchange.model = self.search.meant(key.tenant, requested_model(exchange.endpoint, body, headers))
@@ -357,7 +341,7 @@ class Api:
             if await inline_files(body, key.tenant, self._read_file, bytes_max, is_large=is_aside):
                 raw = await computed(True, normal_form, body)
                 is_aside = is_large(raw)
-        read = await computed(is_aside, self._read, exchange, key, route, body, raw, controls)
+        read = await computed(is_aside, read_conversation, exchange, key, route, body, raw, controls, self._settings)
         parsed = read.parsed
         uses_state = names_file or read.touches_state
         # The meaning of these requests depends on more than their bytes and their key's rights.
@@ -376,30 +360,6 @@ class Api:
             is_visitor = self._is_visitor(key, exchange)
             await self._responses.prepare(call, is_granted=key.may_name, is_visitor=is_visitor, names_file=names_file)
         return call, parsed
-
-    def _read(
-        self, exchange: Exchange, key: Key, route: Route, body: dict[str, Any], raw: bytes, controls: Controls
-    ) -> _Read:
-        """The steps of `_parse` that read the whole conversation."""
-        media = media_parts(body) if exchange.is_form or may_have_media(raw) else ()
-        objects = None if key.is_open or route.is_simulated else operators_objects_in(body, media)
-        if objects:
-            require_grants(objects, key.may_name)
-        cache = None if controls.no_store else self._settings.cache
-        sticky = place_of_caller(exchange, body) if route.strategy == "canary" else 0.0
-        parsed = parse_request(
-            exchange.endpoint,
-            key.tenant,
-            exchange.model,
-            route,
-            body,
-            exchange.headers,
-            cache,
-            wants_repeats=controls.wants_repeats,
-            sticky=sticky,
-            media=media,
-        )
-        return _Read(parsed, media, sticky, bool(objects), touches_state(exchange.endpoint, body))
 
     async def _deliver(
         self, exchange: Exchange, key: Key, call: Call, parsed: ParsedRequest, controls: Controls
@@ -588,16 +548,6 @@ class Api:
             await send_shadow(self._pipeline, call, route, self._request_log.append_of_shadow)
         finally:
             self._shadows -= 1
-
-
-def _body_of(exchange: Exchange) -> tuple[dict[str, Any], bytes, bool]:
-    """The body, its normal form or the rest of its form, and whether it may name a file."""
-    if exchange.is_form:
-        named_route = exchange.headers.get(b"x-quartet-route", b"").decode("latin-1")
-        body, raw = read_form(exchange.raw, exchange.headers[b"content-type"], named_route)
-        return body, raw, "file_ids" in body
-    body, raw = parse_json(exchange.raw)
-    return body, raw, may_name_file(raw)
 
 
 def _failures(exchange: Exchange, *, may_quote: bool) -> tuple[FailedAttempt, ...]:

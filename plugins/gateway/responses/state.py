@@ -102,7 +102,8 @@ class ResponseState:
         if not is_id(response_id):
             return None
         items = [item["id"] for item in document.get("output") or () if is_id(item.get("id"))]
-        given, made = normal_form(self.items), to_json(document | {"background": self.is_background})
+        given = normal_form(self.items)
+        made = to_json(document | {"background": self.is_background})
         return StoredResponse(response_id, self.tenant, self.previous, provider, items, given, made)
 
     async def keep_again(self, answer: bytes, body: Mapping[str, Any]) -> None:
