@@ -1,6 +1,7 @@
 """Loggers that import structlog at their first line, for the modules that small commands and `serve` load."""
 
 import logging
+import sys
 import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
@@ -52,4 +53,16 @@ def _configure() -> None:
             # Another thread's line must wait here, and the caller may be iterating over the old list.
             root = logging.getLogger()
             root.handlers = list(root.handlers)
+            _import_structlog()
             _waiting.pop()()
+
+
+def _import_structlog() -> None:
+    """structlog imports the library Rich if it is installed. That triples its time, and our logs do not use Rich."""
+    modules: dict[str, Any] = sys.modules
+    if "rich" not in modules:
+        modules["rich"] = None
+        try:
+            import structlog  # noqa: F401
+        finally:
+            del modules["rich"]

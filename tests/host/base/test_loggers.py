@@ -19,6 +19,7 @@ ours, library = get_logger("ours"), logging.getLogger("library")
 assert "structlog" not in sys.modules
 for name in sys.argv[1:]:
     globals()[name].warning(name)
+assert "rich" not in sys.modules
 """
 
 

@@ -14,6 +14,7 @@ import pytest
 from plugins.raft import quartet_commands
 from plugins.raft.lab.api.rule_routes import bout
 from plugins.raft.sim.rules import rule_named
+from tests.plugins.raft.process.kit import BY_URL
 
 
 def quartet(*words: str) -> subprocess.CompletedProcess[str]:
@@ -23,7 +24,7 @@ def quartet(*words: str) -> subprocess.CompletedProcess[str]:
     command.arguments(parser)
     with redirect_stdout(StringIO()) as out, redirect_stderr(StringIO()) as err:
         try:
-            code = command.run(None, parser.parse_args(words[1:]))
+            code = command.run(BY_URL, parser.parse_args(words[1:]))
         except SystemExit as error:
             code = error.code
     return subprocess.CompletedProcess(words, code, out.getvalue(), err.getvalue())

@@ -13,7 +13,14 @@ SIZES: Final = (
 LEFT_OUT: Final = {
     "quartet raft member replace": "It sends the request of `member add`, and the group then does the same work.",
 }
-REASONS: Final[dict[str, str]] = {}
+REASONS: Final = {
+    r"etcd (DeleteRange|LeaseRevoke|Compact)|etcd Txn \(while": (
+        "Every node must apply a command in one piece, and drops a revision from its history in one piece. "
+        "The manual advises to delete large ranges in parts."
+    ),
+    r"quartet raft (node|restore|recover|import|member add)|etcd Txn \(all": "It builds a store, which is in memory.",
+    r"POST /api/raft/recordings$": "A child process replays the recording, which holds at most five minutes.",
+}
 
 
 def run(sweep: Sweep) -> None:

@@ -98,8 +98,10 @@ def run(sweep: Sweep) -> None:
         _add_a_member(sweep, node)
         _end_leases(sweep, node)
         node.timed("one key", "Put", key=b"one", value=b"1")
-        deleted = node.timed("all keys", "DeleteRange", bulk=True, **_ALL)
-        node.timed("all history", "Compact", bulk=True, revision=deleted.header.revision)
+        node.timed("all keys", "DeleteRange", bulk=True, **_ALL)
+        with sweep.timed("etcd Txn (while that deletion leaves the history)", bulk=True):
+            _fill(sweep, node, b"/later/", KEYS * sweep.scale // 2)
+        node.timed("all history", "Compact", bulk=True, revision=node.call("Status").header.revision)
     sweep.command("raft", "recover", *node.own_options, "--yes", bulk=True)
 
 
