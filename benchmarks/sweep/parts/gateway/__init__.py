@@ -29,8 +29,8 @@ REASONS: Final = {
     r"GET /api/gateway/requests \((model|text)": (
         "A search for a part of a text reads the log until it has a page. An index would need a Postgres extension."
     ),
-    r"(PUT|POST|DELETE) /api/gateway/prices|quartet gateway prices (update|reset)": (
-        "A thread compares each model of an operator's new list with the patterns before it. Published lists skip this."
+    r"\w+ /api/gateway/prices|quartet gateway prices": (
+        "Once for each list of an operator's own, a thread compares each model with all patterns before it."
     ),
     r"POST /v1/embeddings": "The gateway reads a provider's whole answer to check it. An answer has at most 64 MiB.",
     r"POST /(openai/|v1/(chat|messages|responses))|GET /v1/responses/\{response_id}/input_items": (

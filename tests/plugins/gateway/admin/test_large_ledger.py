@@ -8,6 +8,7 @@ from host.api import Postgres
 from plugins.gateway.budgets.pruning import UNSETTLED_DAYS, confirm_old_estimates
 from tests.plugins.gateway.admin.labels_kit import SPEND, spend
 from tests.plugins.gateway.kit import open_house
+from tests.waiting import eventually
 
 LINES = 30 * 200 * 2
 _FILL = """
@@ -22,9 +23,12 @@ SELECT seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes AS ind
 
 
 async def rows_read(postgres: Postgres) -> int:
-    """The ledger's rows that all idle connections of the pool have read so far."""
+    """The ledger's rows that all connections of the pool have read so far."""
     async with AsyncExitStack() as stack:
-        for _ in range(postgres.statistics().idle):
+        held_count = 0
+        while held_count < postgres.statistics().size:
+            await eventually(lambda: postgres.statistics().idle > 0)
+            held_count += 1
             connection = await stack.enter_async_context(postgres.connection())
             await connection.execute("SELECT pg_stat_force_next_flush()")
     return int(await postgres.fetch_value(_COUNTED))

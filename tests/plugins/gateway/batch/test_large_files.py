@@ -16,7 +16,7 @@ import trio
 import plugins.gateway
 from host.api import Postgres
 from host.services.migrations import migrate
-from plugins.gateway.batch import lines, postgres_store
+from plugins.gateway.batch import lines, postgres_store, runner
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, new_id
 from plugins.gateway.batch.spool import Spool
 from plugins.gateway.batch.store import BatchStore
@@ -34,6 +34,11 @@ def storage(request: pytest.FixtureRequest) -> dict[str, Any]:
     if request.param == "local":
         return {}
     return {"use_postgres": True, "postgres_url": request.getfixturevalue("postgres_url")}
+
+
+@pytest.fixture(autouse=True)
+def _runner_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(runner, "BATCHES_MAX", 0)
 
 
 @contextmanager
@@ -58,14 +63,14 @@ async def held_batch(house: House, **fields: Any) -> Batch:
     """A batch that no runner takes until `end_of`. It was made two days ago."""
     store = house.gateway.batches.store
     made = int(time.time()) - 2 * DAY_S
-    known = {"endpoint": CHAT, "input_file_id": "deleted", "completion_window": "24h", "status": "completed"}
+    known = {"endpoint": CHAT, "input_file_id": "deleted", "completion_window": "24h", "status": "finalizing"}
     batch = Batch(id=new_id("batch_"), tenant=TENANT, created_at=made, expires_at=made + DAY_S, **known | fields)
     await store.add_batch(batch)
     return batch
 
 
-async def end_of(house: House, batch: Batch, status: str) -> Any:
-    await house.gateway.batches.store.change(batch.id, ("completed",), {"status": status})
+async def end_of(house: House, batch: Batch) -> Any:
+    runner.BATCHES_MAX = 1
     house.gateway.batches.runner.wake()
     while True:
         found = (await house.http.get(f"/v1/batches/{batch.id}")).json()
@@ -107,7 +112,7 @@ async def test_a_finalizing_batch_completes_in_little_memory_even_after_its_wind
         batch = await held_batch(house, request_counts=Counts(total=len(outputs)))
         await keep(house.gateway.batches.store, batch, outputs)
         with memory_below(15 * MB):
-            ended = await end_of(house, batch, "finalizing")
+            ended = await end_of(house, batch)
             assert await digest_of(house, ended["output_file_id"]) == expected
     assert (ended["status"], ended["request_counts"]["completed"]) == ("completed", len(outputs))
 
@@ -124,7 +129,7 @@ async def test_an_interrupted_output_goes_on_from_its_last_piece(
         await store.write_output(batch.id, True, file_id)
         assert await postgres.execute("DELETE FROM gateway.file_pieces WHERE start > 0") == 2
         await postgres.execute("UPDATE gateway.file_pieces SET content = %s", (b"A\nB\n",))
-        await end_of(house, batch, "finalizing")
+        await end_of(house, batch)
         assert (await house.http.get(f"/v1/files/{file_id}/content")).content == b"A\nB\nc\nd\ne\n"
         await store.sweep(int(time.time()) + 31 * DAY_S, 31 * DAY_S)
         left = "SELECT FROM gateway.file_pieces UNION ALL SELECT FROM gateway.batch_results"
@@ -134,9 +139,11 @@ async def test_an_interrupted_output_goes_on_from_its_last_piece(
 async def test_an_expired_batch_keeps_its_results_and_lists_the_other_lines(tmp_path: Path, storage: Any) -> None:
     async with open_house(tmp_path, **storage) as house:
         file = (await upload(house, "", as_file([line(number) for number in range(1000)]))).json()
-        batch = await held_batch(house, input_file_id=file["id"], request_counts=Counts(total=1000))
+        batch = await held_batch(
+            house, status="in_progress", input_file_id=file["id"], request_counts=Counts(total=1000)
+        )
         await keep(house.gateway.batches.store, batch, [b"{}"])
-        ended = await end_of(house, batch, "in_progress")
+        ended = await end_of(house, batch)
         errors = (await house.http.get(f"/v1/files/{ended['error_file_id']}/content")).text.splitlines()
     assert (ended["status"], ended["request_counts"]) == ("expired", {"total": 1000, "completed": 1, "failed": 999})
     assert [json.loads(text)["custom_id"] for text in errors] == [f"c-{number}" for number in range(1, 1000)]
