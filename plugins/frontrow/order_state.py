@@ -235,7 +235,8 @@ async def lose_voucher(connection: Any, voucher_id: int) -> CancelledOrder | Non
 
 _SET_REFUNDED: Final = """
 UPDATE frontrow.orders AS known SET refunded = given.refunded, changed_at = clock_timestamp()
-  FROM unnest(%s::uuid[], %s::bigint[]) AS given (id, refunded) WHERE known.id BETWEEN given.id AND given.id
+  FROM unnest(%(ids)s::uuid[], %(sums)s::bigint[]) AS given (id, refunded)
+ WHERE known.id = given.id AND known.id = ANY(%(ids)s::uuid[])
 """
 _LOWER_PRICE: Final = "UPDATE frontrow.orders SET price = price - %s WHERE id = %s"
 # Names on tickets go with their seats. Those of an area stay at their numbers.
@@ -252,7 +253,7 @@ UPDATE frontrow.orders AS known
 
 async def set_refunded(connection: Any, sums: Mapping[str, int]) -> None:
     """Store the sums of locked orders' done refunds. Unlike a step, this may lower one: a bank can reject a refund."""
-    await connection.execute(_SET_REFUNDED, [list(sums), list(sums.values())])
+    await connection.execute(_SET_REFUNDED, {"ids": list(sums), "sums": list(sums.values())})
 
 
 async def lower_price(connection: Any, order_id: str, amount: int) -> None:

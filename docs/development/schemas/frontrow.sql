@@ -382,6 +382,7 @@ CREATE TABLE frontrow.invoices (
     CONSTRAINT invoices_total_check CHECK (total >= 0)
 );
 CREATE INDEX invoices_by_date ON frontrow.invoices USING btree (issued_at);
+CREATE INDEX invoices_credit_notes ON frontrow.invoices USING btree (order_id) WHERE kind = 'credit_note'::text;
 CREATE INDEX invoices_of_order ON frontrow.invoices USING btree (order_id);
 CREATE INDEX invoices_with_new_rates ON frontrow.invoices USING btree (order_id) WHERE content ? 'old_rates_in'::text;
 CREATE TRIGGER audit_all_sees_deletes AFTER DELETE ON frontrow.invoices FOR EACH ROW WHEN (old.year > 0) EXECUTE FUNCTION frontrow.audit_all();
@@ -536,6 +537,8 @@ CREATE TABLE frontrow.orders (
 CREATE INDEX orders_by_date ON frontrow.orders USING btree (created_at);
 CREATE INDEX orders_of_area ON frontrow.orders USING btree (area_id) WHERE area_id IS NOT NULL;
 CREATE INDEX orders_of_event ON frontrow.orders USING btree (event_id, created_at);
+CREATE INDEX orders_of_rehearsals ON frontrow.orders USING btree (event_id) WHERE is_rehearsal;
+CREATE INDEX orders_paid_online ON frontrow.orders USING btree (method) WHERE captured > 0 AND (method = ANY (ARRAY['card'::text, 'instant'::text])) AND NOT is_rehearsal;
 CREATE INDEX orders_to_try ON frontrow.orders USING btree (try_at) WHERE try_at IS NOT NULL;
 CREATE INDEX orders_unsettled ON frontrow.orders USING btree (event_id) WHERE (state = ANY (ARRAY['held'::text, 'authorised'::text, 'claimed'::text, 'unpaid'::text, 'captured'::text, 'voiding'::text, 'refunding'::text])) OR state = 'refunded'::text AND steps !~~ '%claimed@%'::text;
 CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.orders FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
@@ -1005,6 +1008,12 @@ CREATE TABLE frontrow.stripe_sessions (
     CONSTRAINT stripe_sessions_pkey PRIMARY KEY (order_id),
     CONSTRAINT stripe_sessions_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE
 );
+CREATE INDEX stripe_sessions_of_tests ON frontrow.stripe_sessions USING btree (order_id) WHERE NOT COALESCE(livemode,
+CASE
+    WHEN starts_with(session_id, 'cs_live_'::text) THEN true
+    WHEN starts_with(session_id, 'cs_test_'::text) THEN false
+    ELSE NULL::boolean
+END);
 
 -- Migrations: 0007_subscriptions.sql
 CREATE TABLE frontrow.subscriptions (

@@ -58,7 +58,7 @@ def keys_of(text: str) -> set[str]:
 
     A change to these keys needs a migration that puts all orders into `search_due`.
     """
-    keys = set()
+    keys: set[str] = set()
     for words in set(map(tuple, _all_spellings(text))):
         keys.update(f"^{word[0]}" for word in words)
         keys.update(f"#{word[:_DIGITS_MAX]}" for word in words if word.isdecimal())

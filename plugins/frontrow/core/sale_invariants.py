@@ -170,8 +170,9 @@ SALE_INVARIANTS: Final = (
     Statement(
         "places_add_up",
         "For each tax rate of a real order, its sold places, its invoices and the journal have the same sum.",
-        f"""SELECT count(DISTINCT order_id) FROM frontrow.uneven_orders
-            WHERE order_id NOT IN (SELECT order_id FROM frontrow.uneven_at_upgrade) [[AND order_id = {_SALES}]]""",
+        """SELECT count(DISTINCT order_id) FROM [[unnest(%(sales)s::uuid[]) AS sale, LATERAL]]
+                  (SELECT order_id FROM frontrow.uneven_orders [[WHERE order_id = sale OFFSET 0]]) AS uneven
+            WHERE order_id NOT IN (SELECT order_id FROM frontrow.uneven_at_upgrade)""",
     ),
     Statement(
         "numbers_have_no_gaps",

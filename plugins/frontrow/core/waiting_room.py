@@ -12,8 +12,6 @@ loses nobody's place.
 """
 
 import hashlib
-import hmac
-from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
@@ -25,19 +23,10 @@ def seed_hash(seed: bytes) -> str:
     return hashlib.sha256(seed).hexdigest()
 
 
-def entrants_hash(tickets: Iterable[str]) -> str:
-    """The hash of the entrants' tickets (ascending, one per line), published at the opening."""
-    return hashlib.sha256("".join(f"{ticket}\n" for ticket in sorted(tickets)).encode()).hexdigest()
-
-
-def lot(seed: bytes, ticket: str) -> bytes:
-    """A ticket's lot: the lower, the sooner."""
-    return hmac.digest(seed, ticket.encode(), hashlib.sha256)
-
-
-def draw(seed: bytes, tickets: Iterable[str]) -> list[str]:
-    """The tickets in the order of the lottery; the first has place 1."""
-    return sorted(tickets, key=lambda ticket: (lot(seed, ticket), ticket))
+def padded_keys(seed: bytes) -> tuple[bytes, bytes]:
+    """The inner and the outer key of RFC 2104. HMAC(seed, ticket) is sha256(outer + sha256(inner + ticket))."""
+    key = seed.ljust(hashlib.sha256().block_size, b"\0")
+    return bytes(byte ^ 0x36 for byte in key), bytes(byte ^ 0x5C for byte in key)
 
 
 @dataclass(frozen=True, slots=True)

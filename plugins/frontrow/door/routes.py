@@ -30,10 +30,11 @@ from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests
 from plugins.frontrow.office.order_search import ticket_with_code
 from plugins.frontrow.office.printed import label_words
 from plugins.frontrow.pacing import paced
-from plugins.frontrow.sale.booking_routes import id_of
+from plugins.frontrow.sale.booking_routes import id_in, id_of
 from plugins.frontrow.sale.shop import read_shop
 from plugins.frontrow.texts import LANGUAGE_PARAMETER, Language, date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.check_in import Decision, Reason, Verdict
+from plugins.frontrow.tickets.printed_pages import printed_page
 from plugins.frontrow.tickets.tickets import Ticket, Tickets
 
 API: Final = "/frontrow/door/api"
@@ -286,13 +287,15 @@ class DoorRoutes:
         tickets = await self._admitting(event_id, language)
         unpaid = await self._unpaid(event_id, language)
         keys = dict(await paced((ticket.holder, sort_key(ticket.holder)) for ticket in (*tickets, *unpaid)))
+        by_name = sorted(tickets, key=lambda ticket: keys[ticket.holder])
         event = await self._tickets.performances.find(event_id)
         assert event is not None
         starts = date_and_time(event.starts_at, language) if event.starts_at else ""
         return await self._frame(language) | {
             "event": event.name,
             "starts": starts,
-            "tickets": sorted(tickets, key=lambda ticket: keys[ticket.holder]),
+            "count": len(tickets),
+            "listed": printed_page(by_name, id_in(request.query.get("page", "")) or 0),
             "unpaid": sorted(unpaid, key=lambda ticket: keys[ticket.holder]),
             "is_cancelled": event.cancelled_at is not None,
         }

@@ -27,22 +27,23 @@ REASON: Final = PERFORMANCE_CANCELLED
 STATES_WITH_MONEY: Final = ("authorised", "claimed", "captured", "confirmed")
 """An order that ends in one of these states gives its price back."""
 
+# With OFFSET 0, only the rows of the performance `known` are read.
 _OPEN: Final = """
-SELECT event_id, id, true AS has_order FROM frontrow.orders
- WHERE state IN ('held', 'unpaid', 'authorised', 'claimed', 'captured', 'confirmed')
+SELECT id, true AS has_order FROM frontrow.orders
+ WHERE event_id = known.event_id AND state IN ('held', 'unpaid', 'authorised', 'claimed', 'captured', 'confirmed')
 UNION ALL
-SELECT event_id, id, false FROM frontrow.bookings AS booking
- WHERE state = 'confirmed' AND NOT EXISTS (SELECT FROM frontrow.orders WHERE orders.id = booking.id)
+SELECT id, false FROM frontrow.bookings AS booking WHERE event_id = known.event_id AND state = 'confirmed'
+   AND NOT EXISTS (SELECT FROM frontrow.orders WHERE orders.id = booking.id OFFSET 0)
+OFFSET 0
 """
 _TO_END: Final = f"""
-SELECT open.id::text, has_order
-  FROM frontrow.performances AS known, LATERAL (SELECT * FROM ({_OPEN}) AS each WHERE event_id = known.event_id) AS open
+SELECT open.id::text, has_order FROM frontrow.performances AS known, LATERAL ({_OPEN}) AS open
  WHERE known.refunds_until IS NOT NULL LIMIT %s
 """
 # Holds can become orders until `refunds_until`. After that, the checkout alone returns money that still arrives.
 _END: Final = f"""
 UPDATE frontrow.performances AS known SET refunds_until = NULL WHERE refunds_until < clock_timestamp()
-   AND NOT EXISTS (SELECT FROM ({_OPEN}) AS each WHERE event_id = known.event_id)
+   AND NOT EXISTS ({_OPEN})
 """
 _HAS_IMPORTED: Final = """
 SELECT EXISTS (SELECT FROM frontrow.orders WHERE event_id = %s AND method = %s AND (state = 'confirmed' OR reason = %s))

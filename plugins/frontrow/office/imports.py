@@ -129,7 +129,7 @@ async def import_some(postgres: Postgres, sale: Sale, job: Job, items: list[Any]
 async def undo_some(checkout: Checkout, job: Job, order_ids: list[str]) -> int:
     """A step of undoing an import. Returns the number of orders."""
     postgres = checkout.postgres
-    states = dict(await postgres.fetch_all(DISOWN_IMPORTED, [order_ids]))
+    states: dict[str, str] = dict(await postgres.fetch_all(DISOWN_IMPORTED, [order_ids]))
     details = [{"order": order_id, "reason": _UNDONE, "state": state} for order_id, state in states.items()]
     await log_actions(postgres, job.actor, "refund", job.event_id, details)
     ended = await checkout.refunds.end_simple(list(states), _UNDONE)
@@ -148,13 +148,15 @@ def _steps_of(tickets: Sequence[OldTicket]) -> Iterator[Step]:
         size += len(order.codes)
         if size >= _TICKETS_PER_STEP:
             yield Step(size, orders)
-            orders, size = [], 0
+            orders = []
+            size = 0
     if orders:
         yield Step(size, orders)
 
 
 def _old_order(tickets: Sequence[OldTicket]) -> _OldOrder:
-    row, holders = tickets[0].row, [each.holder for each in tickets]
+    row = tickets[0].row
+    holders = [each.holder for each in tickets]
     buyer = {
         "name": row["buyer"] or holders[0],
         "email": row["email"],
@@ -206,7 +208,8 @@ def _wanted(event: SeatMap, order: _OldOrder) -> SeatSelection:
 
 
 def _new_order(event: SeatMap, hold: Hold, order: _OldOrder) -> NewOrder:
-    order_id, buyer = str(uuid.uuid4()), BuyerDetails(**order.buyer)
+    order_id = str(uuid.uuid4())
+    buyer = BuyerDetails(**order.buyer)
     new = NewOrder(order_id, hold, f"{BUYER} {order_id}", event.currency or "EUR", 0, IMPORTED, CLAIM_S, buyer)
     return replace(new, places=for_free(offers_of(event, hold)))
 

@@ -184,7 +184,8 @@ async def _pages(postgres: Postgres, condition: str, values: dict[str, Any]) -> 
                 places += size or 1
                 if places >= PAGE:
                     yield page
-                    page, places = {}, 0
+                    page = {}
+                    places = 0
     if page:
         yield page
 

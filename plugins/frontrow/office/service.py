@@ -77,7 +77,8 @@ def open_office(
     order_changes = OrderChanges(ctx.postgres, sale.venues, sale.hold_service, orders.checkout.refunds)
     accounts = Accounts(ctx.postgres, ctx.config.roles)
     jobs = _bulk_jobs(ctx, sale, orders)
-    outage, due = SideJob(ctx.log, "imports and corrections wait"), seats.queues.waiter("bulk_jobs")
+    outage = SideJob(ctx.log, "imports and corrections wait")
+    due = seats.queues.waiter("bulk_jobs")
     nursery.start_soon(run_polling, jobs.work_on_due, bulk_jobs.INTERVAL_S, outage, 1, due)
     return Office(
         seats, sale, orders, operators, auditor, accounts, programme, prices, desk, order_changes, mails, jobs

@@ -113,7 +113,8 @@ def _entry_line(booked: JournalRow, say: _Say) -> Sequence[Cell]:
 
 
 def _document_line(document: Invoice, say: _Say) -> Sequence[Cell]:
-    is_credit, content = document.kind == "credit_note", document.content
+    is_credit = document.kind == "credit_note"
+    content = document.content
     kind = say("Credit note" if is_credit else "Invoice")
     about = content.get("corrects", ""), content["event"], content["buyer_name"]
     gross = _amount(-document.total if is_credit else document.total, document.currency)

@@ -119,7 +119,8 @@ class _Output:
         pass
 
     def take(self) -> bytes:
-        taken, self._written = self._written.getvalue(), BytesIO()
+        taken = self._written.getvalue()
+        self._written = BytesIO()
         return taken
 
 

@@ -110,7 +110,8 @@ _OTHER_RATES: Final = f"{_RATES_TODAY} AND {_IS_BILLED} AND NOT frontrow.is_demo
 _WITH_OTHER_RATES: Final = f"""
 SELECT DISTINCT order_id::text
   FROM ({_OTHER_RATES} AND known.event_id = %s AND known.id = coalesce(%s::uuid, known.id)) AS other
- WHERE order_id IN (SELECT order_id FROM frontrow.invoices UNION ALL SELECT order_id FROM frontrow.invoices_due)
+ WHERE EXISTS (SELECT FROM frontrow.invoices WHERE order_id = other.order_id UNION ALL
+               SELECT FROM frontrow.invoices_due WHERE order_id = other.order_id OFFSET 0)
 """
 _DOUBTFUL: Final = f"""
 SELECT event_id, array_agg(number ORDER BY position) FROM frontrow.real_orders AS known,

@@ -118,7 +118,8 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now", seats.queues.waiter("invoices")),
     ):
         nursery.start_soon(run_polling, work, QUEUE_INTERVAL_S, SideJob(ctx.log, text), batch_max, wait_for_work)
-    index, outage = SearchIndex(ctx.postgres), SideJob(ctx.log, "new orders are not indexed for the search now")
+    index = SearchIndex(ctx.postgres)
+    outage = SideJob(ctx.log, "new orders are not indexed for the search now")
     pace = search_index.INTERVAL_S, outage, search_index.AT_ONCE_MAX, seats.queues.waiter("search")
     nursery.start_soon(run_polling, index.index_due, *pace)
     reset, outage = DemoReset(ctx.postgres, sale.hold_service), SideJob(ctx.log, "samples are not reset now")

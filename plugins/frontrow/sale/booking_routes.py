@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
+import orjson
 import trio
 
 from host.api import (
@@ -121,11 +122,11 @@ class BookingRoutes:
         event_id = id_of(request, "event_id")
         if self._shares:
             await self._shares.list_seats(request.scope, event_id)
-        seats = await self._inventory.seats(event_id)
+        seats = await self._inventory.seats_as_json(event_id)
         if not seats:
             raise problems.no_event(event_id)
         await self._drafts.check(request.scope, event_id)
-        return json_response({"event_id": event_id, "seats": seats})
+        return json_with_encoded({"event_id": event_id}, seats=seats)
 
     @Operation(
         "POST",
@@ -288,6 +289,12 @@ class BookingRoutes:
 def id_in(text: str) -> int | None:
     """An id that a visitor typed, None when it cannot be one."""
     return int(text) if text.isascii() and text.isdecimal() and len(text) <= ID_DIGITS_MAX else None
+
+
+def json_with_encoded(document: dict[str, Any], **encoded: str) -> Response:
+    """Like `json_response`, with members that are JSON already. Postgres encodes a long list without a stall."""
+    members = {name: orjson.Fragment(text) for name, text in encoded.items()}
+    return Response(200, orjson.dumps(document | members), [(b"content-type", b"application/json")])
 
 
 def id_of(request: Request, name: str) -> int:

@@ -9,14 +9,18 @@ from typing import Any, Final
 from host.api import Postgres
 from plugins.frontrow.pacing import paced
 
+# With OFFSET 0, the orders are looked up one by one. For some hundred, the planner would read all sold places.
 _PLACES: Final = """
 SELECT order_id::text, sold.nth, seat_id, coalesce(section, ''), coalesce(row_label, ''), coalesce(number, ''),
-       coalesce(area.name, ''), coalesce(seat.label, ''), tier_name, sold.price, tax_rate, reduction
-  FROM frontrow.current_places AS sold JOIN frontrow.orders AS known ON known.id = order_id
-  LEFT JOIN frontrow.seats AS seat ON seat.id = seat_id
-  LEFT JOIN frontrow.places USING (seat_id)
-  LEFT JOIN frontrow.areas AS area ON area.id = known.area_id
- WHERE order_id = ANY(%s::uuid[]) ORDER BY seat_id, sold.nth
+       coalesce(area, ''), coalesce(label, ''), tier_name, sold.price, tax_rate, reduction
+  FROM (SELECT DISTINCT unnest(%s::uuid[])) AS asked (id), LATERAL (
+       SELECT sold.*, section, row_label, number, area.name AS area, seat.label
+         FROM frontrow.current_places AS sold JOIN frontrow.orders AS known ON known.id = order_id
+         LEFT JOIN frontrow.seats AS seat ON seat.id = seat_id
+         LEFT JOIN frontrow.places USING (seat_id)
+         LEFT JOIN frontrow.areas AS area ON area.id = known.area_id
+        WHERE order_id = asked.id OFFSET 0) AS sold
+ ORDER BY seat_id, sold.nth
 """
 
 

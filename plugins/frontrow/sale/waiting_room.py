@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
-from plugins.frontrow.core.waiting_room import SEED_BYTES, Admission, draw, entrants_hash, seed_hash
+from plugins.frontrow.core.waiting_room import SEED_BYTES, Admission, padded_keys, seed_hash
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.recent_answers import RecentAnswers
 
@@ -47,13 +47,21 @@ ON CONFLICT (event_id, buyer) DO NOTHING
 """
 _TICKET: Final = "SELECT ticket::text, buyer, place FROM frontrow.room_tickets WHERE ticket = %s AND event_id = %s"
 _TICKET_OF: Final = "SELECT ticket::text, buyer, place FROM frontrow.room_tickets WHERE event_id = %s AND buyer = %s"
-_TICKETS: Final = "SELECT ticket::text FROM frontrow.room_tickets WHERE event_id = %s ORDER BY ticket"
-_DRAWN: Final = """
-UPDATE frontrow.room_tickets AS known SET place = drawn.place
-  FROM unnest(%s::uuid[]) WITH ORDINALITY AS drawn (ticket, place) WHERE known.ticket = drawn.ticket
-"""
-_OPENED: Final = """
-UPDATE frontrow.rooms SET opened_at = clock_timestamp(), entrants_sha256 = %s, last_place = %s WHERE event_id = %s
+# The lowest lot gets the first place. The hash is that of the entrants' tickets, ascending and one per line.
+_DRAW: Final = r"""
+WITH drawn AS (
+    UPDATE frontrow.room_tickets AS known SET place = lots.place
+      FROM (SELECT ticket, row_number() OVER (
+                   ORDER BY sha256(%(outer)s || sha256(%(inner)s || convert_to(ticket::text, 'UTF8')))) AS place
+              FROM frontrow.room_tickets WHERE event_id = %(event)s) AS lots
+     WHERE known.ticket = lots.ticket
+    RETURNING known.ticket
+)
+UPDATE frontrow.rooms
+   SET (opened_at, last_place, entrants_sha256) = (
+       SELECT clock_timestamp(), count(*), encode(sha256(convert_to(
+              coalesce(string_agg(ticket || E'\n', '' ORDER BY ticket), ''), 'UTF8')), 'hex') FROM drawn)
+ WHERE event_id = %(event)s
 """
 _NEXT: Final = "UPDATE frontrow.rooms SET last_place = last_place + 1 WHERE event_id = %s RETURNING last_place"
 _RATE: Final = """
@@ -61,8 +69,9 @@ UPDATE frontrow.rooms SET base = %(base)s, since = to_timestamp(%(since_ms)s / 1
  WHERE event_id = %(event)s
 """
 _LOTTERY: Final = """
-SELECT ticket::text, place FROM frontrow.room_tickets
- WHERE event_id = %s AND entered_at <= (SELECT opened_at FROM frontrow.rooms WHERE event_id = %s) ORDER BY place
+SELECT '[' || coalesce(string_agg(row_to_json(drawn)::text, ',' ORDER BY place), '') || ']'
+  FROM (SELECT ticket, place FROM frontrow.room_tickets WHERE event_id = %(event)s
+           AND entered_at <= (SELECT opened_at FROM frontrow.rooms WHERE event_id = %(event)s)) AS drawn
 """
 
 
@@ -230,6 +239,13 @@ class WaitingRooms:
         row = await self._postgres.fetch_one(_TICKET, [ticket_id, event_id])
         return None if room is None or row is None else (room, Ticket(*row))
 
+    async def follow(self, before: WaitingRoom, ticket: Ticket) -> tuple[WaitingRoom, Ticket] | None:
+        """Like `ticket`, for one that was read `before`. Only the lottery and the end of its room change a ticket."""
+        room = await self.room(before.event_id)
+        if room is not None and (room.seed, room.is_open) == (before.seed, before.is_open):
+            return room, ticket
+        return await self.ticket(before.event_id, ticket.id)
+
     async def set_rate(self, event_id: int, per_s: float) -> WaitingRoom | None:
         """Set the admissions per second from now on. Earlier admissions stay valid."""
         async with self._postgres.transaction() as connection:
@@ -244,18 +260,16 @@ class WaitingRooms:
             await connection.execute(_RATE, values)
         return await self.room(event_id)
 
-    async def lottery(self, event_id: int) -> list[tuple[str, int]]:
-        """The tickets of the lottery with their places, in order; none before the opening."""
-        return [(ticket, place) for ticket, place in await self._postgres.fetch_all(_LOTTERY, [event_id, event_id])]
+    async def lottery(self, event_id: int) -> str:
+        """The tickets of the lottery with their places, in order and as JSON; none before the opening."""
+        return str(await self._postgres.fetch_value(_LOTTERY, {"event": event_id}))
 
     async def _lock_and_open(self, connection: Any, event_id: int) -> WaitingRoom | None:
         """Lock the room, and draw its lottery if that is due."""
         row = await (await connection.execute(_ROOM + " FOR UPDATE", [event_id])).fetchone()
         if row is not None and (room := _room(event_id, row)).is_due:
-            rows = await (await connection.execute(_TICKETS, [event_id])).fetchall()
-            tickets = [each[0] for each in rows]
-            await connection.execute(_DRAWN, [draw(room.seed, tickets)])
-            await connection.execute(_OPENED, [entrants_hash(tickets), len(tickets), event_id])
+            inner, outer = padded_keys(room.seed)
+            await connection.execute(_DRAW, {"event": event_id, "inner": inner, "outer": outer})
             row = await (await connection.execute(_ROOM, [event_id])).fetchone()
         return None if row is None else _room(event_id, row)
 

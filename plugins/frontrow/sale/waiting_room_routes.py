@@ -16,7 +16,7 @@ from host.api import (
     json_response,
 )
 from plugins.frontrow.models import Buyer, StrictBody
-from plugins.frontrow.sale.booking_routes import EVENTS, id_of, uuid_of
+from plugins.frontrow.sale.booking_routes import EVENTS, id_of, json_with_encoded, uuid_of
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.venues import Venues
@@ -164,8 +164,8 @@ class WaitingRoomRoutes:
         if not room.is_open:
             text = "the lottery is drawn at the opening; ask again after opens_at"
             raise HttpProblem(409, text, type="not-drawn", opens_at=room.announced_at)
-        places = [{"ticket": ticket, "place": place} for ticket, place in await self._rooms.lottery(event_id)]
-        return json_response(room.document() | {"order_by": "HMAC-SHA256(seed, ticket)", "places": places})
+        document = room.document() | {"order_by": "HMAC-SHA256(seed, ticket)"}
+        return json_with_encoded(document, places=await self._rooms.lottery(event_id))
 
     @Operation("GET", f"{QUEUE}/{{ticket}}", "A place", responses={200: "Ticket", 404: "No such ticket", 503: _AWAY})
     async def ticket(self, request: Request) -> Response:
@@ -187,7 +187,8 @@ class WaitingRoomRoutes:
                 if document["admitted"]:
                     return
                 await trio.sleep(PUSH_S)
-                room, ticket = await self._find(request)
+                await self._event_id(request)
+                room, ticket = _known(await self._rooms.follow(room, ticket))
 
     async def _event_id(self, request: Request) -> int:
         event_id = id_of(request, "event_id")
@@ -196,10 +197,13 @@ class WaitingRoomRoutes:
 
     async def _find(self, request: Request) -> tuple[WaitingRoom, Ticket]:
         ticket_id = uuid_of(request, "ticket")
-        found = await self._rooms.ticket(await self._event_id(request), ticket_id)
-        if found is None:
-            raise HttpProblem(404, "there is no such ticket")
-        return found
+        return _known(await self._rooms.ticket(await self._event_id(request), ticket_id))
+
+
+def _known(found: tuple[WaitingRoom, Ticket] | None) -> tuple[WaitingRoom, Ticket]:
+    if found is None:
+        raise HttpProblem(404, "there is no such ticket")
+    return found
 
 
 def _no_room() -> HttpProblem:

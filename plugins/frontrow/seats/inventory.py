@@ -43,10 +43,9 @@ _EVENT_FIELDS: Final = (
     "places_free",
 )
 _SEATS: Final = """
-SELECT seat.id, seat.label, seat.position, seat.booking_id IS NOT NULL AS sold
-  FROM frontrow.seats AS seat JOIN frontrow.events AS event ON event.id = seat.event_id
- WHERE event.id = %s AND event.is_public
- ORDER BY seat.position
+SELECT '[' || string_agg(row_to_json(seat)::text, ',' ORDER BY position) || ']'
+  FROM (SELECT id, label, position, booking_id IS NOT NULL AS sold FROM frontrow.seats
+         WHERE event_id = (SELECT id FROM frontrow.events WHERE id = %s AND is_public)) AS seat
 """
 _BOOKING: Final = """
 SELECT booking.id::text, booking.event_id, booking.buyer, booking.created_at, booking.state,
@@ -111,10 +110,10 @@ class Inventory:
             found += some
         return found
 
-    async def seats(self, event_id: int) -> list[dict[str, Any]]:
-        """The seats of an event on public sale; none when there is no such event."""
-        rows = await self._postgres.fetch_all(_SEATS, [event_id])
-        return [{"id": id_, "label": label, "position": position, "sold": sold} for id_, label, position, sold in rows]
+    async def seats_as_json(self, event_id: int) -> str | None:
+        """The seats of an event on public sale. None if it has none, or there is no such event."""
+        seats: str | None = await self._postgres.fetch_value(_SEATS, [event_id])
+        return seats
 
     async def booking(self, booking_id: str) -> dict[str, Any] | None:
         """A confirmed booking, or None."""

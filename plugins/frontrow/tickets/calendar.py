@@ -12,7 +12,10 @@ LENGTH: Final = timedelta(hours=2)
 
 
 def calendar_file(performance: Performance, url: str = "") -> bytes | None:
-    """The file, None while the performance has no date. A later one with the same event replaces it."""
+    """The file, None while the performance has no date. A later one with the same event replaces it.
+
+    For a thread, because the first call imports the library.
+    """
     if performance.starts_at is None:
         return None
     # Imported here to keep the start of the host short.

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from typing import Final
 
+import trio
 from pydantic import BaseModel, Field
 
 from host.api import HttpProblem, Operation, Request, Response, Turns, json_response
@@ -98,7 +99,7 @@ class TicketRoutes:
         if booked.is_rehearsal:
             _, _, language = await self._tickets.contact(booked.booking_id)
             performance = as_rehearsal(performance, language)
-        found = calendar_file(performance)
+        found = await trio.to_thread.run_sync(calendar_file, performance)
         if found is None:
             raise HttpProblem(404, "this event has no date yet")
         return file_response(found, "text/calendar; charset=utf-8", "calendar.ics")

@@ -110,7 +110,7 @@ def open_tickets(
         if booked.is_rehearsal:
             performance = as_rehearsal(performance, buyer[2])
         # People share calendars, so the file does not link to the order.
-        calendar = calendar_file(performance) if kind in WITH_CALENDAR else None
+        calendar = await trio.to_thread.run_sync(calendar_file, performance) if kind in WITH_CALENDAR else None
         last = max(refunds, key=lambda each: each.done_at or each.created_at, default=None)
         news = news_of(kind, details, order, booked.performance.name, buyer[2], last)
         return message(kind, booked, buyer, settings.mail_from, url, pdf, calendar or b"", news=news)

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from host.api import Postgres
 from plugins.frontrow.core.desk import IMPORTED
 from plugins.frontrow.core.ticket_code import TicketPlace, encode, encode_plain, number_of
-from plugins.frontrow.pacing import paced
+from plugins.frontrow.pacing import fetch_paced, paced
 from plugins.frontrow.sale.order_lines import Line, places_of
 from plugins.frontrow.sale.performances import Organiser, Performance, Performances
 from plugins.frontrow.sale.shop import Brand, read_brand
@@ -127,7 +127,7 @@ class Tickets:
 
     async def of_event(self, event_id: int, language: Language) -> tuple[Ticket, ...]:
         """Every ticket of an event. Its `price` is today's full price, whatever the buyer paid."""
-        return await self._made(event_id, await self._postgres.fetch_all(_OF_EVENT, {"id": event_id}), language)
+        return await self._made(event_id, await fetch_paced(self._postgres, _OF_EVENT, {"id": event_id}), language)
 
     async def unpaid_of_event(self, event_id: int, language: Language) -> tuple[Ticket, ...]:
         """The tickets that an event's reservations get once they are paid. Until then, their codes admit nobody."""

@@ -6,8 +6,9 @@ from quart import Response, render_template, request
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
+from plugins.frontrow.office.app.forms import page_number
 from plugins.frontrow.office.app.guard import Guard
-from plugins.frontrow.office.app.inputs import TEXT, Takes, one_of
+from plugins.frontrow.office.app.inputs import NUMBER, TEXT, Takes, one_of
 from plugins.frontrow.office.app.texts import kind_of, say
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, Guest, find_guests, guests, guests_named
 from plugins.frontrow.office.spreadsheet import table
@@ -15,6 +16,7 @@ from plugins.frontrow.office.xlsx import MEDIA_TYPE
 from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.performances import zone_of
 from plugins.frontrow.tickets.check_in import admissions_of, incidents_of
+from plugins.frontrow.tickets.printed_pages import printed_page
 
 
 class GuestPages:
@@ -27,7 +29,7 @@ class GuestPages:
         guard.add("/performances/<int:event_id>/guests", self.guest_list, "box-office", "door")
         guard.add("/performances/<int:event_id>/guests.xlsx", self.guest_file, "box-office")
 
-    @Takes(query={"by": one_of("name", "place"), "words": TEXT})
+    @Takes(query={"by": one_of("name", "place"), "words": TEXT, "page": NUMBER})
     async def guest_list(self, event_id: int) -> ResponseReturnValue:
         performance = await self._performance(event_id)
         by_place = request.args.get("by") == "place"
@@ -48,7 +50,7 @@ class GuestPages:
         return await render_template(
             "guests.html",
             performance=performance,
-            guests=found,
+            page=printed_page(found, page_number()),
             elsewhere=elsewhere,
             has_more=has_more,
             by_place=by_place,

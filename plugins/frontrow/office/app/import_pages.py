@@ -119,7 +119,8 @@ class ImportPages:
         return await self._plan_page(event_id, preview, plan, imported=None)
 
     async def _import(self, event: Performance, preview: _Preview, rows: Rows, anyway: list[str]) -> str:
-        postgres, office = self._ctx.postgres, self._guard.office()
+        postgres = self._ctx.postgres
+        office = self._guard.office()
         async with self._turn:
             if any(job.is_running for job in await office.jobs.progress(event.event_id, "import", "undo import")):
                 return await self.import_page(event.event_id, remarks=[Remark(_BUSY)])

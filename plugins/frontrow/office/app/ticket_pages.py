@@ -2,7 +2,7 @@
 
 import unicodedata
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 from uuid import UUID
 
 from quart import redirect, request, url_for
@@ -24,7 +24,7 @@ from plugins.frontrow.tickets.check_in import Admission, Incident, admissions_of
 
 HOLDER_CHARS_MAX: Final = 120
 """As at checkout."""
-_WAY_BACK: Final = texts("from", "words", "by")
+_WAY_BACK: Final = {"page": NUMBER, **texts("from", "words", "by")}
 
 
 class TicketPages:
@@ -107,8 +107,8 @@ class TicketPages:
         """Back to the page that sent the form."""
         if request.args.get("from") != "guests":
             return self._page.saved(UUID(order.id))
-        words, by = request.args.get("words") or None, request.args.get("by") or None
-        return redirect(url_for("guest_list", event_id=order.event_id, words=words, by=by), 303)
+        shown: dict[str, Any] = {name: request.args.get(name) or None for name in ("words", "by", "page")}
+        return redirect(url_for("guest_list", event_id=order.event_id, **shown), 303)
 
     async def _tickets(self, order: FoundOrder) -> list[Guest]:
         return await guests(self._ctx.postgres, order.event_id, by_place=True, booking_id=order.id)

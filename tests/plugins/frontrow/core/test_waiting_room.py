@@ -7,30 +7,21 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from plugins.frontrow.core.waiting_room import Admission, draw, entrants_hash, seed_hash
+from plugins.frontrow.core.waiting_room import Admission, padded_keys, seed_hash
 
 SEED = bytes(range(32))
 
 
-def test_lottery_can_be_drawn_again_by_anybody_with_nothing_but_hmac():
-    tickets = [f"ticket-{number}" for number in range(50)]
-    by_hand = sorted(tickets, key=lambda ticket: hmac.new(SEED, ticket.encode(), hashlib.sha256).digest())
-    assert draw(SEED, tickets) == by_hand
-    assert draw(SEED, reversed(tickets)) == by_hand, "when somebody entered does not matter"
-    assert by_hand != tickets
+def test_padded_keys_make_an_hmac():
+    inner, outer = padded_keys(SEED)
+    assert hashlib.sha256(outer + hashlib.sha256(inner + b"ticket").digest()).digest() == hmac.digest(
+        SEED, b"ticket", "sha256"
+    )
 
 
-def test_another_seed_is_another_order_and_another_hash():
-    tickets = [f"ticket-{number}" for number in range(50)]
-    assert draw(SEED, tickets) != draw(SEED[::-1], tickets)
+def test_another_seed_is_another_hash():
     assert seed_hash(SEED) != seed_hash(SEED[::-1])
     assert seed_hash(SEED) == hashlib.sha256(SEED).hexdigest()
-
-
-def test_hash_of_the_entrants_tells_one_more_or_one_less():
-    tickets = ["a", "b", "c"]
-    assert entrants_hash(tickets) == entrants_hash(reversed(tickets))
-    assert len({entrants_hash(some) for some in (tickets, tickets[:2], [*tickets, "d"], ["ab", "c"])}) == 4
 
 
 @pytest.mark.parametrize(

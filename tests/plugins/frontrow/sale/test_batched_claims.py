@@ -136,7 +136,7 @@ async def while_given_back(postgres, desk, before, claim):
         verdicts.append(await desk.claim(claim))
 
     async with trio.open_nursery() as nursery, postgres.transaction() as connection:
-        await connection.execute(FREE, {"id": before.booking_id})
+        await connection.execute(FREE, {"ids": [before.booking_id]})
         nursery.start_soon(one)
         await until_blocked(postgres, 1)
     return verdicts[0]
@@ -180,7 +180,7 @@ async def test_seat_that_is_sold_and_freed_while_a_claim_waits_is_sold_to_that_c
     rival = claim_of(event, 1)
     async with waiting_at_its_first_seat(postgres, desk, claim_of(event, 0, 1)) as verdicts:
         assert await LoneClaims(postgres).claim(rival) == "won"
-        await postgres.execute(FREE, {"id": rival.booking_id})
+        await postgres.execute(FREE, {"ids": [rival.booking_id]})
     assert verdicts == ["won"]
     assert await live_sales(postgres, event) == 2
 
@@ -190,7 +190,7 @@ async def test_seat_that_is_freed_after_a_claim_began_is_lost_without_an_error(p
     earlier = claim_of(event, 1)
     assert await desk.claim(earlier) == "won"
     async with waiting_at_its_first_seat(postgres, desk, claim_of(event, 0, 1)) as verdicts:
-        await postgres.execute(FREE, {"id": earlier.booking_id})
+        await postgres.execute(FREE, {"ids": [earlier.booking_id]})
     assert verdicts == ["lost"]
     assert await desk.claim(claim_of(event, 0, 1)) == "won"
 

@@ -1,11 +1,13 @@
 """The waiting room in front of a sale."""
 
+import hashlib
+import hmac
 import time
 
 import pytest
 import trio
 
-from plugins.frontrow.core.waiting_room import draw, entrants_hash, seed_hash
+from plugins.frontrow.core.waiting_room import seed_hash
 from plugins.frontrow.sale.waiting_room import WaitingRooms
 from tests.plugins.frontrow.shop import opened
 from tests.waiting import eventually
@@ -56,8 +58,10 @@ async def test_lottery_is_as_it_was_committed_to_and_late_comers_stand_behind(sh
     lottery = (await shop.client.get(f"{queue_of(shop)}/lottery")).json()
     seed, tickets = bytes.fromhex(lottery["seed"]), [ticket["ticket"] for ticket in early]
     assert seed_hash(seed) == room["seed_sha256"] == lottery["seed_sha256"]
-    assert entrants_hash(tickets) == lottery["entrants_sha256"]
-    assert [place["ticket"] for place in lottery["places"]] == draw(seed, tickets)
+    entrants = "".join(f"{ticket}\n" for ticket in sorted(tickets))
+    by_lot = sorted(tickets, key=lambda ticket: hmac.digest(seed, ticket.encode(), "sha256"))
+    assert hashlib.sha256(entrants.encode()).hexdigest() == lottery["entrants_sha256"]
+    assert [place["ticket"] for place in lottery["places"]] == by_lot
     assert late["place"] == 11
     assert (await enter(shop, "later"))["place"] == 12
 

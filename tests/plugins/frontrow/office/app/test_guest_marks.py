@@ -63,7 +63,7 @@ async def test_phone_hears_of_a_deleted_order_and_of_a_cancelled_booking_without
     codes = [row[0] for row in (await phone.list())["tickets"]]
     versions = [(await phone.sync())["list_version"]]
 
-    await postgres.execute(FREE, {"id": deleted})
+    await postgres.execute(FREE, {"ids": [deleted]})
     for table in ("bookings", "orders"):
         await postgres.execute(f"DELETE FROM frontrow.{table} WHERE id = %s", [deleted])
     versions.append((await phone.sync())["list_version"])

@@ -26,3 +26,14 @@ async def test_page_says_when_it_leaves_older_payouts_out(organiser, shop):
         await shop.front_row.ctx.postgres.execute(PAYOUTS, [count])
         assert (f"only the newest {SHOWN_MAX}" in await organiser.see("/money")) == is_cut
         assert organiser.text.count("2031-01-31") == SHOWN_MAX
+
+
+async def test_long_guest_list_has_pages_that_name_each_other(organiser, shop, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.tickets.printed_pages.LINES_MAX", 2)
+    names = ["Anke", "Bodo", "Cleo"]
+    for place, name in enumerate(names):
+        await sell(organiser, shop, place, name=name)
+    for page, expected in ((0, names[:2]), (1, names[2:]), (7, names[2:])):
+        text = await organiser.see(f"/performances/{shop.event_id}/guests?page={page}")
+        assert [name for name in names if name in text] == expected
+        assert "1–2 3–3" in text
