@@ -25,7 +25,8 @@ def is_url(url: str) -> bool:
     """Whether `url` is an address of HTTP or HTTPS with a host."""
     try:
         parts = urlsplit(url)
-        host, _ = parts.hostname or "", parts.port
+        _ = parts.port  # Reading it checks it.
+        host = parts.hostname or ""
         host.encode("idna")
     except ValueError:
         return False

@@ -106,7 +106,8 @@ class SessionsLoader:
                 self.head = _read_head(self.start)
             except ValueError:
                 return
-            part, self.start = self.start[self.head.size :], b""
+            part = self.start[self.head.size :]
+            self.start = b""
         self.of_machine.add(part)
 
 
@@ -217,7 +218,8 @@ class Sessions:
     def restore(self, data: bytes) -> None:
         """Restore from a snapshot; b"" is a new group's empty state. Raises ValueError if it is corrupt."""
         if not data:
-            self.applied_index, self.clients = 0, {}
+            self.applied_index = 0
+            self.clients = {}
             self._restore_receipts(b"")
             self._require_version(1)
             self._restore_machine(b"")

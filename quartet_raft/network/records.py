@@ -24,7 +24,8 @@ def validator_of(record: type) -> SchemaValidator:
 
 
 def _schema_of(kind: Any) -> CoreSchema:
-    origin, arguments = get_origin(kind), get_args(kind)
+    origin = get_origin(kind)
+    arguments = get_args(kind)
     if kind in _PLAIN:
         return _PLAIN[kind]
     if origin is Annotated:

@@ -77,7 +77,8 @@ class Loader:
         at = 0
         if not self._head and len(data) >= _START_BYTES:
             if not data.startswith(MAGIC):
-                self._old_parts, self._unread = [data], b""
+                self._old_parts = [data]
+                self._unread = b""
                 return
             self._head = HEAD.unpack_from(data, len(MAGIC))
             self._timers = Timers(*self._head[6:])
@@ -127,8 +128,10 @@ class Loader:
         return end
 
     def _read_changes(self, data: bytes, at: int) -> int:
-        shapes, changes = self._change_shapes, self._changes
-        start, count = at, len(changes)
+        shapes = self._change_shapes
+        changes = self._changes
+        start = at
+        count = len(changes)
         head = data[at : at + ITEM.size]
         with suppress(struct.error):
             while True:

@@ -122,8 +122,9 @@ def _read(sweep: Sweep, node: Node) -> None:
     node.timed("100 keys by revision", "Range", bulk=True, limit=100, sort_order=2, sort_target=3, **_ALL)
     node.timed("100 keys at an old revision", "Range", bulk=True, limit=100, revision=page.header.revision // 2, **_ALL)
     node.timed("all keys", "HashKV", bulk=True)
-    for method in ("Status", "MemberList", "Alarm", "Defragment"):
+    for method in ("Status", "MemberList", "Alarm"):
         node.timed("node", method)
+    node.timed("all keys", "Defragment", bulk=True)
     with sweep.timed("etcd Watch (all changes from an old revision)", bulk=True):
         answers = node.stream("Watch", create_request={"start_revision": 2, **_ALL})
         for answer in answers:
