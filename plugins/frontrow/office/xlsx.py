@@ -69,7 +69,8 @@ class Sheet(NamedTuple):
 def row_of(cells: Iterable[Cell]) -> Row:
     """A time is written as its clock shows it, without its zone."""
     encoded = (_cell(column, cell) for column, cell in zip(ascii_uppercase, cells, strict=False) if cell is not None)
-    return Row(f'<row r="{_ROW_NUMBER}">{"".join(encoded)}</row>')
+    content = "".join(encoded)
+    return Row(f'<row r="{_ROW_NUMBER}">{content}</row>' if content else "")
 
 
 async def workbook_of(sheets: Iterable[Sheet]) -> AsyncGenerator[bytes]:
