@@ -11,6 +11,10 @@ from benchmarks.pgbench import find_pgbench, purchases_per_s
 from host.testing import host_process
 from tests.waiting import wait_until
 
+# Triggers fill the other tables, and the host empties them.
+TABLES = """SELECT tablename FROM pg_tables WHERE schemaname = 'frontrow'
+               AND tablename NOT IN ('unaudited', 'search_due', 'search_keys')"""
+
 
 @pytest.mark.slow
 @pytest.mark.skipif("sys.platform != 'linux'", reason="NOT RUN: the buyers use epoll")
@@ -23,7 +27,7 @@ def test_pgbench_adds_the_rows_of_a_purchase_and_sells_no_seat_twice(postgres_ur
         psycopg.connect(postgres_url, autocommit=True) as database,
     ):
         event_id, seats = new_arena(host)
-        tables = database.execute("SELECT tablename FROM pg_tables WHERE schemaname = 'frontrow'").fetchall()
+        tables = database.execute(TABLES).fetchall()
 
         def rows():
             return {name: database.execute(f"SELECT count(*) FROM frontrow.{name}").fetchone()[0] for (name,) in tables}
