@@ -24,11 +24,12 @@ _HALL: Final = "/frontrow/office/performances/{event_id}"
 REASONS: Final = {
     "quartet frontrow ": "A command works without a running host, so it loads and opens all of FrontRow.",
     rf"(GET|POST) {_HALL}(/places|/prices|/sale|/money|$)|GET /api/frontrow/events/{{event_id}}(/seats)?$": (
-        "It counts or compares the seats or orders of one hall, which is ten times as large."
+        "It counts or compares the seats or orders of one hall, which is ten times as large. A thread compares the seat plan."
     ),
     rf"GET ({_HALL}/guests|/frontrow/door/lists/)": (
         "Python sorts and compares all guests of the hall, so that the result depends on no locale of the database."
     ),
+    "GET /api/frontrow/orders/{order_id}/invoices/{file}": "The first PDF after a start imports its libraries.",
     "GET /frontrow/office/money$": "Postgres sums the month's orders, and all payments for the provider's balance.",
 }
 
