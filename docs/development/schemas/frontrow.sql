@@ -92,7 +92,7 @@ CREATE TABLE frontrow.booking_areas (
 CREATE INDEX booking_areas_of_area ON frontrow.booking_areas USING btree (area_id);
 CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.booking_areas FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
 CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.booking_areas REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_booking_areas();
-CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.booking_areas REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_booking_areas();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.booking_areas FOR EACH ROW EXECUTE FUNCTION frontrow.audit_booking_areas();
 CREATE TRIGGER audit_sees_updates_of_booking_areas AFTER UPDATE ON frontrow.booking_areas FOR EACH ROW EXECUTE FUNCTION frontrow.audit_booking_areas();
 
 -- Migrations: 0001_sale.sql
@@ -167,7 +167,7 @@ CREATE TABLE frontrow.buyer_counts (
 ) WITH (fillfactor=70);
 CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.buyer_counts FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
 CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.buyer_counts REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_buyer_counts();
-CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.buyer_counts REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_buyer_counts();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.buyer_counts FOR EACH ROW EXECUTE FUNCTION frontrow.audit_buyer_counts();
 CREATE TRIGGER audit_sees_updates_of_buyer_counts AFTER UPDATE ON frontrow.buyer_counts FOR EACH ROW EXECUTE FUNCTION frontrow.audit_buyer_counts();
 
 -- Migrations: 0007_subscriptions.sql, 0042_attention.sql
@@ -400,7 +400,6 @@ CREATE TABLE frontrow.invoices_due (
 );
 CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.invoices_due FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
 CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.invoices_due REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_invoices_due();
-CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.invoices_due REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_invoices_due();
 CREATE TRIGGER audit_sees_updates_of_invoices_due AFTER UPDATE ON frontrow.invoices_due FOR EACH ROW EXECUTE FUNCTION frontrow.audit_invoices_due();
 CREATE TRIGGER demos_get_no_invoice BEFORE INSERT ON frontrow.invoices_due FOR EACH ROW WHEN ((get_byte(uuid_send(new.order_id), 6) >> 4) = 8) EXECUTE FUNCTION frontrow.skip_row();
 
@@ -584,7 +583,7 @@ CREATE INDEX outbox_refused ON frontrow.outbox USING btree (position) WHERE refu
 CREATE INDEX outbox_unsent ON frontrow.outbox USING btree (position) WHERE sent_at IS NULL;
 CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE ON frontrow.outbox FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_all();
 CREATE TRIGGER audit_sees_deletes AFTER DELETE ON frontrow.outbox REFERENCING OLD TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_outbox();
-CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.outbox REFERENCING NEW TABLE AS changed FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_outbox();
+CREATE TRIGGER audit_sees_inserts AFTER INSERT ON frontrow.outbox FOR EACH ROW EXECUTE FUNCTION frontrow.audit_outbox();
 CREATE TRIGGER audit_sees_updates_of_outbox AFTER UPDATE OF booking_id, kind ON frontrow.outbox FOR EACH ROW EXECUTE FUNCTION frontrow.audit_outbox();
 CREATE TRIGGER demos_are_not_sent BEFORE INSERT ON frontrow.outbox FOR EACH ROW WHEN ((get_byte(uuid_send(new.booking_id), 6) >> 4) = 8) EXECUTE FUNCTION frontrow.mark_sent();
 CREATE TRIGGER readers_get_events AFTER INSERT ON frontrow.outbox FOR EACH ROW WHEN (new.sent_at IS NULL) EXECUTE FUNCTION frontrow.owe_to_readers();
@@ -1316,11 +1315,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_areas()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (area_id) SELECT DISTINCT changed.id FROM changed;
+        INSERT INTO frontrow.unaudited (area_id) SELECT changed.id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (area_id) VALUES (OLD.id);
-        IF ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
-            INSERT INTO frontrow.unaudited (area_id) VALUES (NEW.id);
+        INSERT INTO frontrow.unaudited (area_id) VALUES (NEW.id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
+            INSERT INTO frontrow.unaudited (area_id) VALUES (OLD.id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1333,11 +1332,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_booking_areas()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id, area_id) SELECT DISTINCT changed.booking_id, changed.area_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id, area_id) SELECT changed.booking_id, changed.area_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id, area_id) VALUES (OLD.booking_id, OLD.area_id);
-        IF ROW(NEW.booking_id, NEW.area_id) IS DISTINCT FROM ROW(OLD.booking_id, OLD.area_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id, area_id) VALUES (NEW.booking_id, NEW.area_id);
+        INSERT INTO frontrow.unaudited (sale_id, area_id) VALUES (NEW.booking_id, NEW.area_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.booking_id, NEW.area_id) IS DISTINCT FROM ROW(OLD.booking_id, OLD.area_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, area_id) VALUES (OLD.booking_id, OLD.area_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1350,11 +1349,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_booking_seats()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id, seat_id) SELECT DISTINCT changed.booking_id, changed.seat_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id, seat_id) SELECT changed.booking_id, changed.seat_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id, seat_id) VALUES (OLD.booking_id, OLD.seat_id);
-        IF ROW(NEW.booking_id, NEW.seat_id) IS DISTINCT FROM ROW(OLD.booking_id, OLD.seat_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id, seat_id) VALUES (NEW.booking_id, NEW.seat_id);
+        INSERT INTO frontrow.unaudited (sale_id, seat_id) VALUES (NEW.booking_id, NEW.seat_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.booking_id, NEW.seat_id) IS DISTINCT FROM ROW(OLD.booking_id, OLD.seat_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, seat_id) VALUES (OLD.booking_id, OLD.seat_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1367,11 +1366,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_bookings()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id, buyers_of) SELECT DISTINCT changed.id, changed.event_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id, buyers_of) SELECT changed.id, changed.event_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id, buyers_of) VALUES (OLD.id, OLD.event_id);
-        IF ROW(NEW.id, NEW.event_id) IS DISTINCT FROM ROW(OLD.id, OLD.event_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id, buyers_of) VALUES (NEW.id, NEW.event_id);
+        INSERT INTO frontrow.unaudited (sale_id, buyers_of) VALUES (NEW.id, NEW.event_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.id, NEW.event_id) IS DISTINCT FROM ROW(OLD.id, OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, buyers_of) VALUES (OLD.id, OLD.event_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1384,11 +1383,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_buyer_counts()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (buyers_of) SELECT DISTINCT changed.event_id FROM changed;
+        INSERT INTO frontrow.unaudited (buyers_of) SELECT changed.event_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (buyers_of) VALUES (OLD.event_id);
-        IF ROW(NEW.event_id) IS DISTINCT FROM ROW(OLD.event_id) THEN
-            INSERT INTO frontrow.unaudited (buyers_of) VALUES (NEW.event_id);
+        INSERT INTO frontrow.unaudited (buyers_of) VALUES (NEW.event_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.event_id) IS DISTINCT FROM ROW(OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (buyers_of) VALUES (OLD.event_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1401,11 +1400,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_events()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (performance_id, buyers_of) SELECT DISTINCT changed.id, changed.id FROM changed;
+        INSERT INTO frontrow.unaudited (performance_id, buyers_of) SELECT changed.id, changed.id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (performance_id, buyers_of) VALUES (OLD.id, OLD.id);
-        IF ROW(NEW.id, NEW.id) IS DISTINCT FROM ROW(OLD.id, OLD.id) THEN
-            INSERT INTO frontrow.unaudited (performance_id, buyers_of) VALUES (NEW.id, NEW.id);
+        INSERT INTO frontrow.unaudited (performance_id, buyers_of) VALUES (NEW.id, NEW.id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.id, NEW.id) IS DISTINCT FROM ROW(OLD.id, OLD.id) THEN
+            INSERT INTO frontrow.unaudited (performance_id, buyers_of) VALUES (OLD.id, OLD.id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1418,11 +1417,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_exchanges()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id, first_id) SELECT DISTINCT changed.source_id, changed.first_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id, first_id) SELECT changed.source_id, changed.first_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id, first_id) VALUES (OLD.source_id, OLD.first_id);
-        IF ROW(NEW.source_id, NEW.first_id) IS DISTINCT FROM ROW(OLD.source_id, OLD.first_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id, first_id) VALUES (NEW.source_id, NEW.first_id);
+        INSERT INTO frontrow.unaudited (sale_id, first_id) VALUES (NEW.source_id, NEW.first_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.source_id, NEW.first_id) IS DISTINCT FROM ROW(OLD.source_id, OLD.first_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id, first_id) VALUES (OLD.source_id, OLD.first_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1435,11 +1434,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_idempotency_keys()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.booking_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.booking_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.booking_id);
-        IF ROW(NEW.booking_id) IS DISTINCT FROM ROW(OLD.booking_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.booking_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.booking_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.booking_id) IS DISTINCT FROM ROW(OLD.booking_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.booking_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1452,11 +1451,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_invoices()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.order_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
-        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1469,11 +1468,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_invoices_due()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.order_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
-        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1486,11 +1485,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_orders()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.id);
-        IF ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1503,11 +1502,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_outbox()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.booking_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.booking_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.booking_id);
-        IF ROW(NEW.booking_id) IS DISTINCT FROM ROW(OLD.booking_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.booking_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.booking_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.booking_id) IS DISTINCT FROM ROW(OLD.booking_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.booking_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1520,11 +1519,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_performances()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (performance_id) SELECT DISTINCT changed.event_id FROM changed;
+        INSERT INTO frontrow.unaudited (performance_id) SELECT changed.event_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (performance_id) VALUES (OLD.event_id);
-        IF ROW(NEW.event_id) IS DISTINCT FROM ROW(OLD.event_id) THEN
-            INSERT INTO frontrow.unaudited (performance_id) VALUES (NEW.event_id);
+        INSERT INTO frontrow.unaudited (performance_id) VALUES (NEW.event_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.event_id) IS DISTINCT FROM ROW(OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (performance_id) VALUES (OLD.event_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1537,11 +1536,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_refunds()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.order_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
-        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1554,11 +1553,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_reservations()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.order_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
-        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1571,11 +1570,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_seat_owners()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (seat_id) SELECT DISTINCT changed.id FROM changed;
+        INSERT INTO frontrow.unaudited (seat_id) SELECT changed.id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (seat_id) VALUES (OLD.id);
-        IF ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
-            INSERT INTO frontrow.unaudited (seat_id) VALUES (NEW.id);
+        INSERT INTO frontrow.unaudited (seat_id) VALUES (NEW.id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.id) IS DISTINCT FROM ROW(OLD.id) THEN
+            INSERT INTO frontrow.unaudited (seat_id) VALUES (OLD.id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1590,9 +1589,9 @@ BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
         INSERT INTO frontrow.unaudited (seat_id, performance_id) SELECT DISTINCT CASE WHEN changed.booking_id IS NOT NULL THEN changed.id END, changed.event_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (seat_id, performance_id) VALUES (CASE WHEN OLD.booking_id IS NOT NULL THEN OLD.id END, OLD.event_id);
-        IF ROW(CASE WHEN NEW.booking_id IS NOT NULL THEN NEW.id END, NEW.event_id) IS DISTINCT FROM ROW(CASE WHEN OLD.booking_id IS NOT NULL THEN OLD.id END, OLD.event_id) THEN
-            INSERT INTO frontrow.unaudited (seat_id, performance_id) VALUES (CASE WHEN NEW.booking_id IS NOT NULL THEN NEW.id END, NEW.event_id);
+        INSERT INTO frontrow.unaudited (seat_id, performance_id) VALUES (CASE WHEN NEW.booking_id IS NOT NULL THEN NEW.id END, NEW.event_id);
+        IF TG_OP = 'UPDATE' AND ROW(CASE WHEN NEW.booking_id IS NOT NULL THEN NEW.id END, NEW.event_id) IS DISTINCT FROM ROW(CASE WHEN OLD.booking_id IS NOT NULL THEN OLD.id END, OLD.event_id) THEN
+            INSERT INTO frontrow.unaudited (seat_id, performance_id) VALUES (CASE WHEN OLD.booking_id IS NOT NULL THEN OLD.id END, OLD.event_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1605,11 +1604,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_sold_places()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.order_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
-        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
         END IF;
     END IF;
     RETURN NULL;
@@ -1622,11 +1621,11 @@ CREATE OR REPLACE FUNCTION frontrow.audit_uneven_at_upgrade()
 AS $function$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (sale_id) SELECT DISTINCT changed.order_id FROM changed;
+        INSERT INTO frontrow.unaudited (sale_id) SELECT changed.order_id FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
-        IF ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
-            INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        INSERT INTO frontrow.unaudited (sale_id) VALUES (NEW.order_id);
+        IF TG_OP = 'UPDATE' AND ROW(NEW.order_id) IS DISTINCT FROM ROW(OLD.order_id) THEN
+            INSERT INTO frontrow.unaudited (sale_id) VALUES (OLD.order_id);
         END IF;
     END IF;
     RETURN NULL;

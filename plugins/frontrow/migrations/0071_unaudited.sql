@@ -66,23 +66,29 @@ BEGIN
         EXECUTE format($function$CREATE FUNCTION frontrow.audit_%1$s() RETURNS trigger LANGUAGE plpgsql AS $body$
 BEGIN
     IF TG_LEVEL = 'STATEMENT' THEN
-        INSERT INTO frontrow.unaudited (%2$s) SELECT DISTINCT %3$s FROM changed;
+        INSERT INTO frontrow.unaudited (%2$s) SELECT %6$s%3$s FROM changed;
     ELSE
-        INSERT INTO frontrow.unaudited (%2$s) VALUES (%4$s);
-        IF ROW(%5$s) IS DISTINCT FROM ROW(%4$s) THEN
-            INSERT INTO frontrow.unaudited (%2$s) VALUES (%5$s);
+        INSERT INTO frontrow.unaudited (%2$s) VALUES (%5$s);
+        IF TG_OP = 'UPDATE' AND ROW(%5$s) IS DISTINCT FROM ROW(%4$s) THEN
+            INSERT INTO frontrow.unaudited (%2$s) VALUES (%4$s);
         END IF;
     END IF;
     RETURN NULL;
 END
 $body$ $function$, line.name, line.columns, replace(line.keys, '@', 'changed'), replace(line.keys, '@', 'OLD'),
-            replace(line.keys, '@', 'NEW'));
+            replace(line.keys, '@', 'NEW'), CASE line.name WHEN 'seats' THEN 'DISTINCT ' END);
         of_table := 'ON frontrow.' || line.relation;
         EXECUTE format('CREATE TRIGGER audit_sees_updates_of_%1$s AFTER UPDATE %2$s %3$s FOR EACH ROW
                         EXECUTE FUNCTION frontrow.audit_%1$s()', line.name, 'OF ' || nullif(line.updated, ''), of_table);
         CONTINUE WHEN NOT line.is_whole;
-        EXECUTE format('CREATE TRIGGER audit_sees_inserts AFTER INSERT %2$s REFERENCING NEW TABLE AS changed
-                        FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_%1$s()', line.name, of_table);
+        -- A purchase's statements often insert nothing into some tables, and a statement's trigger would run all the same.
+        -- A due invoice breaks no invariant.
+        IF line.name <> 'invoices_due' THEN
+            EXECUTE format('CREATE TRIGGER audit_sees_inserts AFTER INSERT %2$s %3$s
+                            EXECUTE FUNCTION frontrow.audit_%1$s()', line.name, of_table,
+                           CASE WHEN line.name IN ('outbox', 'booking_areas', 'buyer_counts') THEN 'FOR EACH ROW'
+                                ELSE 'REFERENCING NEW TABLE AS changed FOR EACH STATEMENT' END);
+        END IF;
         EXECUTE format('CREATE TRIGGER audit_sees_deletes AFTER DELETE %2$s REFERENCING OLD TABLE AS changed
                         FOR EACH STATEMENT EXECUTE FUNCTION frontrow.audit_%1$s()', line.name, of_table);
         EXECUTE format('CREATE TRIGGER audit_all_sees_truncates AFTER TRUNCATE %s

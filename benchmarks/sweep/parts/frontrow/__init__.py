@@ -24,7 +24,7 @@ _HALL: Final = "/frontrow/office/performances/{event_id}"
 REASONS: Final = {
     "quartet frontrow ": "A command works without a running host, so it loads and opens all of FrontRow.",
     rf"(GET|POST) {_HALL}(/places|/prices|/sale|/money|$)|GET /api/frontrow/events/{{event_id}}(/seats)?$": (
-        "It counts or compares the seats or orders of one hall, which is ten times as large. A thread compares the seat plan."
+        "It counts the seats or orders of one hall, or compares its plan in a thread. The hall is ten times as large."
     ),
     rf"GET ({_HALL}/guests|/frontrow/door/lists/)": (
         "Python sorts and compares all guests of the hall, so that the result depends on no locale of the database."
