@@ -1,5 +1,6 @@
 """The journal as a workbook for Excel and LibreOffice, with real dates and sums, and texts that stay texts."""
 
+import pickle
 import sqlite3
 from collections.abc import AsyncGenerator, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import aclosing, closing
@@ -8,7 +9,7 @@ from typing import Final
 
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.office.money import JournalRow, Summary, add_to
-from plugins.frontrow.office.xlsx import PER_CENT, SUMS, Bold, Cell, Number, Row, Sheet, row_of, workbook_of
+from plugins.frontrow.office.xlsx import PER_CENT, SUMS, Bold, Cell, Number, Row, Sheet, workbook_of
 from plugins.frontrow.orders.invoices import Invoice
 from plugins.frontrow.pacing import paced
 
@@ -77,7 +78,7 @@ def table(headings: Sequence[str], lines: Iterable[Sequence[str]]) -> AsyncGener
 
 async def _pages(lines: Iterable[Sequence[Cell]]) -> AsyncGenerator[Sequence[Row]]:
     for page in batched(lines, _ROWS_PER_PAGE, strict=False):
-        yield list(map(row_of, page))
+        yield page
 
 
 async def _entries_by_date(
@@ -85,28 +86,31 @@ async def _entries_by_date(
 ) -> AsyncGenerator[Sequence[Row]]:
     """Sorts in a temporary file, which SQLite deletes. Also counts the entries into `sums`."""
     with closing(sqlite3.connect("")) as scratch:
-        scratch.execute("CREATE TABLE entries (at text, row text)")
+        scratch.execute("CREATE TABLE entries (at text, row blob)")
         scratch.execute("CREATE INDEX entries_by_date ON entries (at)")
         async with aclosing(journal):
             async for booked in journal:
                 add_to(sums, booked)
-                rows = await paced((each.at.isoformat(), row_of(_entry_line(each, say))) for each in booked)
+                rows = await paced((each.at.isoformat(), pickle.dumps(_entry_line(each, say))) for each in booked)
                 scratch.executemany("INSERT INTO entries VALUES (?, ?)", rows)
         cursor = scratch.execute("SELECT row FROM entries ORDER BY at, rowid")
         while page := cursor.fetchmany(_ROWS_PER_PAGE):
-            yield [row for (row,) in page]
+            yield [pickle.loads(row) for (row,) in page]
 
 
 async def _documents(invoices: AsyncGenerator[list[Invoice]], say: _Say) -> AsyncGenerator[Sequence[Row]]:
     async with aclosing(invoices):
         async for page in invoices:
             page.sort(key=lambda each: each.issued_at.replace(tzinfo=None))
-            yield await paced(row_of(_document_line(each, say)) for each in page)
+            yield await paced(_document_line(each, say) for each in page)
 
 
 def _entry_line(booked: JournalRow, say: _Say) -> Sequence[Cell]:
     entry = booked.entry
-    about = booked.at, booked.event, booked.starts_at, booked.places, booked.buyer, say(booked.method)
+    # A time zone would make each row's copy on the disk larger and slower.
+    at = booked.at.replace(tzinfo=None)
+    starts_at = booked.starts_at and booked.starts_at.replace(tzinfo=None)
+    about = at, booked.event, starts_at, booked.places, booked.buyer, say(booked.method)
     rate = Number(float(entry.tax_rate) / 100, PER_CENT)
     amounts = (_amount(each, booked.currency) for each in (entry.net, entry.tax, entry.gross))
     return *about, rate, *amounts, booked.currency, entry.order_id, booked.document
