@@ -15,7 +15,10 @@ BOARDS: Final = 900
 ROWS: Final = 50_000
 SIZES: Final = f"The usual site has {BOARDS // 2} people with {BOARDS} boards, and {ROWS:,} further rows to dump."
 LEFT_OUT: Final = {"quartet plugins install": "It runs pip, whose time depends on the network."}
-REASONS: Final[dict[str, str]] = {}
+REASONS: Final = {
+    "quartet (run|plugins|check-config|schema|routes|new-plugin|doctor)": "It loads the plugins, to run or check them.",
+    "quartet psql": "It finds or starts the database, with the host's own code for that.",
+}
 _BROWSER: Final = {"accept": "text/html", "accept-encoding": "gzip, br, zstd"}
 _SEED_ROWS: Final = """
 INSERT INTO liveboard.archive
