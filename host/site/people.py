@@ -20,6 +20,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.people")
 T = TypeVar("T")
 _HOOK: Final = "quartet_belongings"
 _LISTING_S: Final = 10.0
+_HOLDERS_PER_TURN: Final = 1000
 _SOCKETS_CLOSED: Final = (
     "Closed the person's WebSockets on this host. Other hosts close theirs within sign_in.websocket_max_age."
 )
@@ -92,8 +93,9 @@ class People:
             if isinstance(answer, Failure):
                 listing.failures.append(answer)
                 continue
-            await trio.lowlevel.checkpoint()
-            for holder in answer:
+            for number, holder in enumerate(answer):
+                if number % _HOLDERS_PER_TURN == 0:
+                    await trio.lowlevel.checkpoint()
                 listed = listing.people.setdefault(holder.person.id, Listed(holder.person))
                 listed.holds.append(Note(plugin, holder.summary))
                 # A plugin that knows no name gives the id.

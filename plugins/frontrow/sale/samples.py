@@ -46,7 +46,10 @@ async def sample_venue(venues: Venues, sample: str) -> tuple[int, VenuePlan, boo
 async def put_samples_on_sale(venues: Venues) -> list[str]:
     """One event in each sample that this call imported; their names. Several hosts at once make each of them once."""
     made = []
-    for sample, name in EVENT_NAMES.items():
+    for (sample, name), venue_name in zip(EVENT_NAMES.items(), VENUE_NAMES, strict=True):
+        # Building the arena's plan would be a fifth of each start and each command.
+        if await venues.venue_named(venue_name) is not None:
+            continue
         venue_id, plan, is_new = await sample_venue(venues, sample)
         if is_new:
             most = PLACES_PER_BUYER_MAX[sample]
