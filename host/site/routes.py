@@ -125,7 +125,8 @@ class _SystemRoutes:
                 described_mounts = {"host": [described()], **mounts}
                 made = await trio.to_thread.run_sync(openapi_document, self._site.version, described_mounts)
                 document = CachedDocument(json_response(made).body)
-                self._document, self._documented = document, mounts
+                self._document = document
+                self._documented = mounts
                 self._forget_stale_document()
         return document.answer(request, [(b"cache-control", b"no-cache")])
 

@@ -31,6 +31,7 @@ SIZES: Final = (
 LEFT_OUT: Final[dict[str, str]] = {}
 REASONS: Final = {
     "the browser": "A browser holds the whole board, and builds or reads the file from it.",
+    "DELETE .*/history": "All deleted objects leave in one step, so that no reader sees a part of them come back.",
     "quartet liveboard verify": "The check rebuilds the whole board in memory, as a browser does.",
     r"WEBSOCKET .* \((open|join to view|paste)": "An open board lies in memory, within `memory_bytes_max`.",
 }

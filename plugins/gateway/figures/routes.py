@@ -2,6 +2,7 @@
 
 from typing import Final
 
+import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import Operation, Request, Response, json_response
@@ -50,7 +51,9 @@ async def _breaker(request: Request) -> Response:
 
 @_figure("retries", "Run retries with and without their budget", OutageChoices)
 async def _retries(request: Request) -> Response:
-    return json_response(run_retries((await request.json(OutageChoices)).failure_percent))
+    choices = await request.json(OutageChoices)
+    # The first run for a choice would hold the event loop for over 50 ms.
+    return json_response(await trio.to_thread.run_sync(run_retries, choices.failure_percent))
 
 
 @_figure("stream", "Read a stream that stops at a chosen token", StreamChoices)

@@ -48,7 +48,8 @@ async def erase_for_good(committer: Committer, rev: int, marks: Sequence[o.OpId]
     """Erase marks under a site that never undoes. False when `rev` is no longer the latest revision."""
     board, site = committer.log.board, committer.log.final_site
     await committer.store.history.add_retired_site(committer.room, site)
-    first_seq, lamport = board.versions.get(site, 0) + 1, board.lamport_max
+    first_seq = board.versions.get(site, 0) + 1
+    lamport = board.lamport_max
     erasures = []
     for seq, part in enumerate(batched(marks, o.TARGETS_MAX, strict=False), first_seq):
         await committer.slices.take()

@@ -36,6 +36,8 @@ REASONS: Final = {
     r"POST /(openai/|v1/(chat|messages|responses))|GET /v1/responses/\{response_id}/input_items": (
         "One call of the JSON library reads the whole conversation, also a stored one, without a pause."
     ),
+    "GET /v1/files$": "OpenAI's API answers with up to 10,000 files by default, and one call writes them.",
+    "background jobs": "They read the version and the spend of each key, as the calls on keys do.",
     r"POST /api/gateway/proof/budget": "The proof has 950 waiting requests refused in the same moment.",
 }
 _CONFIG: Final = """

@@ -19,6 +19,8 @@ REASONS: Final = {
         "The manual advises to delete large ranges in parts."
     ),
     r"quartet raft (node|restore|recover|import|member add)|etcd Txn \(all": "It builds a store, which is in memory.",
+    r"etcd Range \(100 keys at an old": "The first read of an old revision indexes the history since then.",
+    "library propose many": "The program starts 100 writers in one turn of the loop, and each opens a session.",
     r"POST /api/raft/recordings$": "A child process replays the recording, which holds at most five minutes.",
 }
 
