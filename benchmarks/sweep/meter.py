@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from benchmarks.servers import process_cpu_seconds, tree
-from benchmarks.sweep.probe import STALL, TICK_S
+from benchmarks.sweep.probe import NO_STALL, STALL, TICK_S
 
 _SERVERS: Final = ("postgres", "redis-server", "valkey-server")
 """Their processor time counts. Their memory does not, because it is mostly their caches."""
@@ -23,6 +23,8 @@ class Cost:
     memory_mb: float = 0.0
     """The growth of the servers' peak, or a command's whole peak if that is more."""
     stall_s: float = 0.0
+    was_collection: bool = False
+    """That stall was a full garbage collection."""
     size: int = 0
     """The bytes that were sent and answered."""
     is_bulk: bool = False
@@ -48,7 +50,7 @@ def measure(cost: Cost, watched: Sequence[Watched]) -> Iterator[None]:
     for each in watched:
         if each.stalls is not None:
             with each.stalls.open("r+b") as file:
-                file.write(STALL.pack(0))
+                file.write(NO_STALL)
     before_s = process_cpu_seconds(pids)
     try:
         yield
@@ -59,8 +61,8 @@ def measure(cost: Cost, watched: Sequence[Watched]) -> Iterator[None]:
         cost.cpu_s += max(0, process_cpu_seconds(pids) - before_s)
         growth_mb = sum(_memory_mb(pid, "VmHWM") - resting_mb.get(pid, 0) for pid in pids)
         cost.memory_mb = max(cost.memory_mb, growth_mb)
-        stalls = [STALL.unpack(each.stalls.read_bytes())[0] for each in watched if each.stalls is not None]
-        cost.stall_s = max(stalls, default=0.0)
+        stalls = [STALL.unpack(each.stalls.read_bytes()) for each in watched if each.stalls is not None]
+        cost.stall_s, cost.was_collection = max(stalls, default=(0.0, False))
 
 
 def _pids(watched: Sequence[Watched]) -> list[int]:

@@ -4,6 +4,7 @@ A task wakes every few milliseconds, and a stall is the time by which it is late
 waited for a core does not count, so other programs on the machine disturb the figure little.
 """
 
+import gc
 import mmap
 import os
 import runpy
@@ -16,8 +17,10 @@ from unittest.mock import patch
 
 import trio
 
-STALL: Final = struct.Struct("d")
-"""The file's content: the longest stall in seconds. The reader writes 0 to begin again."""
+STALL: Final = struct.Struct("d?")
+"""The file's content: the longest stall in seconds, and whether it was a full garbage collection."""
+NO_STALL: Final = STALL.pack(0, False)
+"""The reader writes this to begin again."""
 TICK_S: Final = 0.005
 
 
@@ -26,16 +29,21 @@ def _time_without_waits_s(schedstat: int) -> float:
     return time.monotonic() - waited_ns / 1e9
 
 
+def _full_collections() -> int:
+    return int(gc.get_stats()[-1]["collections"])
+
+
 async def _watch(path: Path) -> None:
     shared = mmap.mmap(os.open(path, os.O_RDWR), STALL.size)
     schedstat = os.open("/proc/thread-self/schedstat", os.O_RDONLY)
     while True:
+        collections = _full_collections()
         before_s = _time_without_waits_s(schedstat)
         await trio.sleep(TICK_S)
         late_s = _time_without_waits_s(schedstat) - before_s - TICK_S
-        (longest_s,) = STALL.unpack_from(shared)
+        longest_s, _ = STALL.unpack_from(shared)
         if late_s > longest_s:
-            STALL.pack_into(shared, 0, late_s)
+            STALL.pack_into(shared, 0, late_s, _full_collections() > collections)
 
 
 def main() -> None:

@@ -3,9 +3,14 @@
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from typing import Final
 
 from benchmarks.sweep.meter import Cost
-from benchmarks.sweep.rules import broken_rules
+from benchmarks.sweep.rules import broken_rules, is_stall
+
+_COLLECTION: Final = (
+    "[A full garbage collection](../development/architecture.md#garbage-collection) fell into this call."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,9 +37,13 @@ class Results:
 
     def rows(self) -> Iterator[Row]:
         for name in sorted(self.usual.keys() & self.large.keys()):
-            broken = broken_rules(self.usual[name], self.large[name])
+            usual = self.usual[name]
+            large = self.large[name]
+            broken = broken_rules(usual, large)
             reason = _lookup(self.reasons, name) if broken else ""
-            yield Row(name, self.usual[name], self.large[name], broken, reason)
+            if broken == ["stall"] and all(each.was_collection for each in (usual, large) if is_stall(each)):
+                reason = _COLLECTION
+            yield Row(name, usual, large, broken, reason)
 
     def not_called(self) -> dict[str, str]:
         """The features without a cost at both sizes. Each has the reason for leaving it out, or ""."""

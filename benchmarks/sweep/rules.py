@@ -15,9 +15,13 @@ MEMORY_NOISE_MB: Final = 50.0
 COMMAND_FLOORS_MAX: Final = 4.0
 
 
+def is_stall(cost: Cost) -> bool:
+    return cost.stall_s > STALL_S_MAX
+
+
 def broken_rules(usual: Cost, large: Cost) -> list[str]:
     broken = []
-    if max(usual.stall_s, large.stall_s) > STALL_S_MAX:
+    if is_stall(usual) or is_stall(large):
         broken.append("stall")
     has_grown = large.size > GROWTH_MAX * usual.size
     growth_max = LINEAR_GROWTH_MAX if large.is_bulk or has_grown else GROWTH_MAX

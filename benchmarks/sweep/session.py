@@ -7,7 +7,6 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import cached_property
 from pathlib import Path
 from typing import Final
 
@@ -53,7 +52,7 @@ class Sweep:
     def started(self, module: str, *arguments: str) -> Iterator[subprocess.Popen[bytes]]:
         """Run a Trio program, such as the module `quartet`, under the probe. It prints to `programs.log`."""
         descriptor, name = tempfile.mkstemp(prefix="stalls-", dir=self.folder)
-        os.write(descriptor, probe.STALL.pack(0))
+        os.write(descriptor, probe.NO_STALL)
         os.close(descriptor)
         command = [sys.executable, "-P", probe.__file__, name, module, *arguments]
         with (self.folder / "programs.log").open("ab") as log:
@@ -75,18 +74,17 @@ class Sweep:
         line = " ".join(("quartet", *words))
         known = [name for name in commands_of(self.part) if f"{line} ".startswith(f"{name} ")]
         name = max(known, key=len, default=line)
-        floor_s = self._floor_s
+        floor_s = self._floor_s()
         with self.timed(with_variant(name, variant), bulk=bulk) as cost:
             printed = self._run(["-m", "quartet", *words], cost, stdin, code)
             cost.command_floors = cost.cpu_s / floor_s
         return printed
 
-    @cached_property
     def _floor_s(self) -> float:
-        costs = [Cost() for _ in range(3)]
-        for cost in costs:
-            self._run(["-c", _FLOOR_SCRIPT], cost, "", 0)
-        return min(cost.cpu_s for cost in costs)
+        """Measured before each command, because a machine's speed varies."""
+        cost = Cost()
+        self._run(["-c", _FLOOR_SCRIPT], cost, "", 0)
+        return cost.cpu_s
 
     def _run(self, arguments: Sequence[str], cost: Cost, stdin: str, code: int) -> str:
         with tempfile.TemporaryFile() as given, tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as err:

@@ -91,4 +91,5 @@ def test_the_probe_sees_a_blocked_loop_and_its_memory(tmp_path):
             (tmp_path / "go").touch()
             wait_for(tmp_path / "done")
     assert cost.stall_s > 0.9
+    assert not cost.was_collection
     assert cost.memory_mb > 90

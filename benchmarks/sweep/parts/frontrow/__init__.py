@@ -22,7 +22,9 @@ LEFT_OUT: Final = {
 }
 _HALL: Final = "/frontrow/office/performances/{event_id}"
 REASONS: Final = {
-    "quartet frontrow (?!reconcile|orders|audit)": "A command works without a running host, so it loads and opens all of FrontRow.",
+    "quartet frontrow (?!reconcile|orders|audit)": (
+        "A command works without a running host, so it loads and opens all of FrontRow."
+    ),
     rf"(GET|POST) {_HALL}(/places|/prices|/sale|/money|$)|GET /api/frontrow/events/{{event_id}}(/seats)?$": (
         "It counts the seats or orders of one hall, or compares its plan in a thread. The hall is ten times as large."
     ),
