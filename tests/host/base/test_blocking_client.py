@@ -47,8 +47,8 @@ def test_an_answer_that_breaks_off_is_an_error(rest):
     assert raised.value.was_connected
 
 
-@pytest.mark.parametrize("url", [f"http://{CLOSED}", CLOSED, "http://", "http://[", "http://127.0.0.1:x"])
+@pytest.mark.parametrize("url", ["http://{closed}", "{closed}", "http://", "http://[", "http://127.0.0.1:x"])
 def test_a_request_that_cannot_leave_says_so(url):
     with pytest.raises(NoAnswer) as raised:
-        BlockingClient(url).ask("GET", "/")
+        BlockingClient(url.format(closed=CLOSED)).ask("GET", "/")
     assert not raised.value.was_connected
