@@ -217,3 +217,13 @@ def test_key_is_paused_rotated_and_revoked_on_its_page(hand, theatre, name):
     assert theatre.http.get("/v1/balance", headers=headers).json()["key"]["name"] == name
     hand.do("[data-step=delete-key]", "#confirming-yes")
     hand.wait_for_text("This key was revoked")
+
+
+def test_search_for_a_key_works_again_after_back(hand, name):
+    """Forms: keys:search"""
+    hand.visit("/gateway/keys?find=nobody")
+    hand.send(Enter("[name=find]", "somebody"), "form.search button")
+    hand.back()
+    hand.send(Enter("[name=find]", name), "form.search button")
+    assert hand.read("location.search") == f"?find={name}"
+    assert name in hand.text("#content table")
