@@ -103,6 +103,9 @@ def _weight_of(document: Document, *, is_reference: bool) -> float:
 
 def _names_of(document: Document, passage: Passage) -> frozenset[str]:
     """A row's names, also a key with its section's name in front, and a command without its options."""
+    # A report only measures the commands in its rows.
+    if document.path.startswith("docs/reports/"):
+        return frozenset()
     names = {as_name(name) for name in passage.names}
     section = _CONFIGURATION_SECTION.search(passage.heading)
     if section is not None:

@@ -12,6 +12,7 @@ from host.services.migrations import migrate
 from host.services.postgres import Postgres
 from host.testing import running_host
 from plugins import gateway
+from plugins.gateway import hooks
 from tests.waiting import eventually
 
 GATEWAY = {"providers_from_environment": False}
@@ -51,6 +52,6 @@ async def test_optional_plugin_says_why_it_waits_and_goes_on_by_itself(old, post
 @pytest.mark.parametrize("names", [("0013_reservation.sql",), "0013_reservations.sql"])
 def test_name_that_is_no_file_is_refused_at_the_load(names, monkeypatch):
     folder = gateway.quartet_info().migrations
-    monkeypatch.setattr(gateway, "PluginInfo", lambda **_: PluginInfo("", migrations=folder, breaking_migrations=names))
+    monkeypatch.setattr(hooks, "PluginInfo", lambda **_: PluginInfo("", migrations=folder, breaking_migrations=names))
     with pytest.raises(PluginError, match="which is no file of its migrations"):
         load(Candidate("gateway", gateway.__name__))

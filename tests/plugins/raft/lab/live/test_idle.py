@@ -10,8 +10,7 @@ import trio
 
 from host.api import PluginContext
 from host.testing import RunningHost
-from plugins import raft
-from plugins.raft import service
+from plugins.raft import hooks, service
 from plugins.raft.lab import actions
 from plugins.raft.lab.live import idle
 from plugins.raft.lab.live.clock import LabClock, LabTime
@@ -37,7 +36,7 @@ def open_lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
         made.append(RaftLab(ctx))
         return made[-1]
 
-    monkeypatch.setattr(raft, "RaftLab", make)
+    monkeypatch.setattr(hooks, "RaftLab", make)
     monkeypatch.setattr(idle, "RESTS_AFTER_S", 0.05)
     monkeypatch.setattr(feed, "LINGER_S", 0.05)
     monkeypatch.setattr(service, "KEEP_INTERVAL_S", 0.013)
