@@ -17,6 +17,8 @@ SIZES: Final = f"The usual site has {BOARDS // 2} people with {BOARDS} boards, a
 LEFT_OUT: Final = {"quartet plugins install": "It runs pip, whose time depends on the network."}
 REASONS: Final = {
     "quartet (run|plugins|check-config|schema|routes|new-plugin|doctor)": "It loads the plugins, to run or check them.",
+    "GET /-/people|quartet people": "Each plugin hands over all its people at once, and the host merges the lists.",
+    "GET /writing/raft": "The first request compiles the templates that the article includes, and renders it.",
     "quartet psql": "It finds or starts the database, with the host's own code for that.",
 }
 _BROWSER: Final = {"accept": "text/html", "accept-encoding": "gzip, br, zstd"}

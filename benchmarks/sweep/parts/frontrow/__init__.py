@@ -32,6 +32,10 @@ REASONS: Final = {
         "Python sorts and compares all guests of the hall, so that the result depends on no locale of the database."
     ),
     "GET /api/frontrow/orders/{order_id}/invoices/{file}": "The first PDF after a start imports its libraries.",
+    r"GET /api/frontrow/events/.* \((after a correction|cold|draws)": (
+        "The first request reads the whole hall or waiting room, and later requests share its result."
+    ),
+    f"POST {_HALL}/message": "The call includes mailing all buyers. We have not found which step stalls.",
     "GET /frontrow/office/money$": "Postgres sums the month's orders, and all payments for the provider's balance.",
 }
 

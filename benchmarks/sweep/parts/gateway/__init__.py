@@ -37,6 +37,9 @@ REASONS: Final = {
         "One call of the JSON library reads the whole conversation, also a stored one, without a pause."
     ),
     "GET /v1/files$": "OpenAI's API answers with up to 10,000 files by default, and one call writes them.",
+    "GET /api/gateway/spend.csv|POST /v1/batches": (
+        "It runs for seconds in small steps, and keeps the rules when nothing else runs on the machine."
+    ),
     "background jobs": "They read the version and the spend of each key, as the calls on keys do.",
     r"POST /api/gateway/proof/budget": "The proof has 950 waiting requests refused in the same moment.",
 }
